@@ -128,6 +128,7 @@ impl Robot {
     pub(crate) fn down(&mut self, step: &mut Step<'_>, message: WorkCommand) {
         match message {
             WorkCommand::Assign(assignment) => self.assigned(step, *assignment, None),
+            WorkCommand::AssignEarlier { .. } => unreachable!("the simulated leaders send no authors"),
             WorkCommand::AssignScheduled { .. } => unreachable!("the simulated leaders send no scheduled times"),
             WorkCommand::AssignFinishing { assignment, finish_within_ms } => {
                 self.assigned(step, *assignment, Some(Duration::from_millis(finish_within_ms)));
@@ -190,6 +191,7 @@ impl Robot {
             journal: assignment.journal,
             finish_within,
             scheduled_at: None,
+            is_earlier: false,
         };
         let begun = execution::replay(&self.interpreter, &job, self.node, step.wall, false, &StepProgress::default());
         let (machine, course) = match begun {

@@ -102,12 +102,12 @@ pub enum Leaving {
 
 /// Interprets workflow definitions. Pure. Callers use threads with a large stack.
 pub trait Interpreter: Send + Sync + 'static {
-    /// A new machine for `job`, which is pinned to the version `interpreter`. Its first event must be [`Event::Started`].
+    /// A new machine for `job`, which has these `rules`. Its first event must be [`Event::Started`].
     fn begin(
         &self,
         job: JobId,
         definition: &[u8],
-        interpreter: u32,
+        rules: fleet_core::JobRules,
         input: &[u8],
     ) -> Result<Box<dyn JobMachine>, ErrorObject>;
 }

@@ -148,6 +148,15 @@ pub enum WorkCommand {
         /// The job and fence.
         held_job: HeldJob,
     },
+    /// Run a job with checked values whose definition is from an earlier release.
+    AssignEarlier {
+        /// The assignment.
+        assignment: Box<Assignment>,
+        /// As in [`Self::AssignScheduled`].
+        finish_within_ms: Option<u64>,
+        /// The time for which a schedule has started it.
+        scheduled_at: Option<Timestamp>,
+    },
 }
 
 /// A message from the robot on the work stream.

@@ -83,8 +83,8 @@ impl Replay {
             let definition = job.contents.read(definition).await?;
             let input = job.contents.read(input).await?;
             let interpreter = job.interpreter.clone();
-            let version = job.spec.interpreter;
-            machine = with_big_stack(id, move || interpreter.machine(id, &definition, version, &input).ok()).await?;
+            let rules = job.spec.rules();
+            machine = with_big_stack(id, move || interpreter.machine(id, &definition, rules, &input).ok()).await?;
         }
         Ok(Self { job: id, new_machine: machine.clone(), machine, read: 0, read_bytes: 0, nodes: BTreeMap::new() })
     }

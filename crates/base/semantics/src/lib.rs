@@ -70,6 +70,9 @@ pub struct Semantics {
     /// A job has a folder of its own, and its programs run in a sandbox. Otherwise they run in the working directory of their
     /// node, with the rights of its user.
     pub walls: bool,
+    /// A value is encoded for its place, and evaluation and commands are strict by default. Otherwise a value is pasted, and jq
+    /// and `sh` go on after a mistake.
+    pub checked_values: bool,
 }
 
 impl Semantics {
@@ -103,6 +106,7 @@ impl Semantics {
             code_sees_origin: version >= 11,
             encrypted_credentials: version >= 11,
             walls: version >= 11,
+            checked_values: version >= 11,
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Evaluates one expression, with the functions and limits of the interpreter.
 
-use fleet_workflow::expr::{self, Scope, Template, Val};
+use fleet_workflow::expr::{self, Names, Scope, Template, Val, ValueRules};
 use serde_json::{Map, Value};
 
 use crate::Error;
@@ -9,7 +9,7 @@ use crate::Error;
 pub fn evaluate(text: &str, input: &Value, variables: &Map<String, Value>, now_ms: u64) -> Result<Value, Error> {
     let names: Vec<&str> = variables.keys().map(String::as_str).collect();
     let compile = if text.contains("${") { Template::compile_text } else { Template::compile_expression };
-    let template = compile(text, names.as_slice().into()).map_err(Error::new)?;
+    let template = compile(text, Names { rules: ValueRules::Strict, ..names.as_slice().into() }).map_err(Error::new)?;
     let scope = Scope {
         variable: &|name| variables.get(name).map(Val::from).unwrap_or_default(),
         secret: &|_| Err("only robots can read secrets".to_owned()),
@@ -17,15 +17,4 @@ pub fn evaluate(text: &str, input: &Value, variables: &Map<String, Value>, now_m
     };
     expr::begin_event();
     template.evaluate(&Val::from(input), &scope).map(|value| value.to_json()).map_err(Error::new)
-}
-
-/// The expression for the member `key` of the value at `path`. The path of the input is empty.
-pub fn member_path(path: &str, key: &str) -> String {
-    let is_word = key.starts_with(|first: char| first.is_ascii_alphabetic() || first == '_')
-        && key.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_');
-    match (is_word, path) {
-        (true, _) => format!("{path}.{key}"),
-        (false, "") => format!(".[{}]", Value::from(key)),
-        (false, _) => format!("{path}[{}]", Value::from(key)),
-    }
 }

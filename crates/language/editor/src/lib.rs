@@ -24,6 +24,7 @@ pub mod trial;
 pub use diff::{Change, Line, diff};
 pub use edit::{Edit, Edited, Target, apply};
 pub use error::Error;
-pub use evaluate::{evaluate, member_path};
+pub use evaluate::evaluate;
+pub use fleet_workflow::expr::member_path;
 pub use fragment::parse as parse_value;
 pub use outline::{OutlinedTask, outline};

@@ -96,5 +96,5 @@ fn task_name(pointer: &str) -> Option<&str> {
 
 /// The metadata of a converted workflow. Both original systems repeat all work in a retry and after a crash, and catch every error.
 fn repeating_metadata() -> serde_json::Value {
-    serde_json::json!({"fleet": {"onLost": "retry", "repeat": "all", "catchLost": true}})
+    serde_json::json!({"fleet": {"onLost": "retry", "repeat": "all", "catchLost": true, "strict": false}})
 }

@@ -60,6 +60,7 @@ use self::retry::{RetryPolicy, RetryReference};
 use self::schedule::Schedule;
 use self::task::{Task, TaskKind, TaskList, Timeout};
 use self::value::{literal, text, word};
+use crate::expr::ValueRules;
 use crate::machine::variables::Stage;
 use crate::problem::Problem;
 use crate::source::{Content, Node};
@@ -92,6 +93,10 @@ pub struct Workflow {
     pub interpreter: u32,
     /// The features that this version does not support.
     pub(crate) unsupported: Vec<Problem>,
+    /// The mistakes for which no new job of it begins, unless it `is_earlier`.
+    pub(crate) refusals: Vec<Problem>,
+    /// Whether an earlier release has deployed or accepted it, so that its author wrote for the rules of that release.
+    pub is_earlier: bool,
 }
 
 /// The supported expression language.
@@ -130,6 +135,26 @@ impl Workflow {
             true => self.interpreter.max(version),
             false => self.interpreter.min(LAST_DERIVED_VERSION),
         };
+    }
+
+    /// How its jobs treat values.
+    pub fn value_rules(&self) -> ValueRules {
+        match self.document.fleet.is_lenient {
+            _ if !Semantics::of(self.interpreter).checked_values => ValueRules::Pasted,
+            _ if self.is_earlier => ValueRules::Checked,
+            true => ValueRules::Encoded,
+            false => ValueRules::Strict,
+        }
+    }
+
+    /// Whether it is written as code.
+    pub(crate) fn has_code(&self) -> bool {
+        self.tasks.iter().any(|(_, task)| matches!(task.kind, TaskKind::Call(Call::Code(_))))
+    }
+
+    /// The first mistake for which this release neither deploys it nor begins a job of a new author.
+    pub fn refusal(&self) -> Option<String> {
+        self.refusals.first().map(|problem| format!("{}: {}", problem.pointer, problem.message))
     }
 
     /// `namespace/name:version`.
@@ -276,6 +301,8 @@ pub(crate) fn read_workflow(root: &Node, reader: &mut Reader) -> Option<Workflow
         generated: Value::Null,
         interpreter: 1,
         unsupported: Vec::new(),
+        refusals: Vec::new(),
+        is_earlier: false,
     })
 }
 

@@ -11,6 +11,8 @@
 //! The functions are those of jq 1.6. Jobs without [`jq_functions`](fleet_semantics::Semantics::jq_functions) have fewer, and
 //! some return other results. Operators, updates and further functions follow jq with
 //! [`exact_jq`](fleet_semantics::Semantics::exact_jq).
+//!
+//! [`ValueRules`] says whether evaluation is `strict`, and whether a value is encoded for its [`place`].
 
 pub(crate) mod advice;
 mod arithmetic;
@@ -21,16 +23,18 @@ mod interrupt;
 mod jaq;
 mod library;
 mod long_integers;
-pub mod markup;
+pub(crate) mod markup;
 mod meter;
 mod natives;
 mod occurrences;
 mod order;
 pub mod paths;
 mod pattern;
+pub mod place;
 pub mod program;
 mod results;
 mod rewrite;
+mod strict;
 pub(crate) mod syntax;
 mod table;
 pub mod template;
@@ -44,10 +48,25 @@ pub use long_integers::rounds_integer;
 pub use meter::{LARGE_VALUE_BYTES_MAX, RESULT_BYTES_MAX, VALUE_BYTES_MAX, VALUE_DEPTH_MAX, begin_event};
 pub(crate) use meter::{take_rounding, take_usage};
 pub use program::Program;
+pub(crate) use strict::DATA_SOURCE;
+pub use strict::{Demand, member_path};
 pub use template::Template;
 pub use val::Val;
 
 use crate::machine::INTERPRETER_VERSION;
+
+/// How a job treats the values of its expressions. Each rule is stricter than the one before.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ValueRules {
+    /// Evaluation is jq's, and a value is pasted into its text. Jobs of earlier interpreters have these rules.
+    Pasted,
+    /// As [`Self::Encoded`], but a value fails if pasting it would have had another meaning. The author wrote for an earlier release.
+    Checked,
+    /// Evaluation is jq's, and a value is encoded for its place: `strict: false`.
+    Encoded,
+    /// The default. Evaluation also refuses what is a mistake.
+    Strict,
+}
 
 /// The names that an expression may use.
 #[derive(Clone, Copy, Debug)]
@@ -56,12 +75,14 @@ pub struct Names<'a> {
     pub variables: &'a [&'a str],
     /// The interpreter version, which determines the functions.
     pub interpreter: u32,
+    /// The rules for its values.
+    pub rules: ValueRules,
 }
 
-/// These variables, with the functions of the newest interpreter.
+/// These variables, with the functions of the newest interpreter and the results of jq.
 impl<'a> From<&'a [&'a str]> for Names<'a> {
     fn from(variables: &'a [&'a str]) -> Self {
-        Self { variables, interpreter: INTERPRETER_VERSION }
+        Self { variables, interpreter: INTERPRETER_VERSION, rules: ValueRules::Pasted }
     }
 }
 

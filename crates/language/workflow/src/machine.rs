@@ -20,6 +20,7 @@ mod hash;
 mod hold;
 mod holdings;
 pub mod kept;
+mod lane_context;
 mod lifecycle;
 pub mod message;
 mod order;
@@ -241,6 +242,12 @@ impl Machine {
     pub fn lost_file(&self) -> Option<&str> {
         let has_folder = fleet_semantics::Semantics::of(self.workflow.interpreter()).walls;
         self.workflow.lost_file().filter(|_| has_folder)
+    }
+
+    /// Why this job must not begin: its workflow has a mistake that only the rules of earlier releases allow.
+    pub fn refusal(&self) -> Option<String> {
+        let workflow = self.workflow.workflow();
+        workflow.refusal().filter(|_| workflow.value_rules() >= crate::expr::ValueRules::Encoded)
     }
 
     /// The namespace of its workflow.

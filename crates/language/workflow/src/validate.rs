@@ -6,6 +6,7 @@ mod event_order;
 mod expression;
 mod function;
 pub mod lost_files;
+mod places;
 mod reference;
 mod schema;
 pub mod secret_hosts;
@@ -93,14 +94,25 @@ fn read(tree: Result<Tree, SyntaxError>, is_for_author: bool) -> Result<Parsed, 
     match workflow {
         Some(mut workflow) if !reader.has_problems() => {
             // The texts of code are no templates.
-            let is_code = |(_, task): &(String, Task)| matches!(task.kind, TaskKind::Call(Call::Code(_)));
-            if is_for_author && is_jq && !workflow.tasks.iter().any(is_code) {
+            let has_templates = is_jq && !workflow.has_code();
+            if has_templates {
+                places::check(&tree.root, &workflow, &expressions, &mut reader);
+            }
+            if has_templates && !workflow.document.fleet.is_lenient {
+                data_flow::check(&workflow, &expressions, &mut reader);
+                spelling::check(&tree.root, &workflow, &expressions, &mut reader);
+            }
+            workflow.refusals = std::mem::take(&mut reader.refusals);
+            workflow.refusals.sort_by_key(|problem| (problem.line, problem.column));
+            if is_for_author && !workflow.refusals.is_empty() {
+                return Err(workflow.refusals);
+            }
+
+            if is_for_author && has_templates {
                 credential::check(&tree.root, &workflow, &mut reader);
                 expression::advise(&expressions, &mut reader);
-                data_flow::check(&workflow, &expressions, &mut reader);
                 event_order::check(&tree.root, &workflow, &mut reader);
                 lost_files::check(&tree.root, &workflow, &mut reader);
-                spelling::check(&tree.root, &workflow, &expressions, &mut reader);
                 tool::check(&tree.root, &tree.spellings, &workflow, &mut reader);
                 windows_arguments::check(&tree.root, &workflow, &mut reader);
             }

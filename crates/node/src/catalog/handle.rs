@@ -89,6 +89,8 @@ pub struct WorkflowRow {
     pub is_trusted: bool,
     /// Whether a caller with a scope has deployed it.
     pub is_of_team: bool,
+    /// Whether a release after 0.5.0 has first deployed it.
+    pub is_recent: bool,
 }
 
 /// The result of a deployment.
@@ -235,9 +237,14 @@ impl Catalog {
         is_team: bool,
     ) -> Result<CatalogContent, Error> {
         let (key, content) = (CatalogKey::Workflow(name.clone()), row::workflow(file)?);
+        let known = self.load(&key)?.map(|entry| entry.content);
+        // A version keeps its rules when it is deployed again.
+        let is_earlier =
+            |known: &CatalogContent| matches!(known, CatalogContent::Workflow { .. }) && !signatures::is_recent(known);
+        let content = if known.as_ref().is_some_and(is_earlier) { content } else { signatures::note_recent(content) };
         let Some(trust) = &self.trust else { return Ok(content) };
         let content = if is_team { signatures::note_team(content) } else { content };
-        trust.sign(&key, (content, digest), self.load(&key)?.map(|entry| entry.content))
+        trust.sign(&key, (content, digest), known)
     }
 
     /// Deletes the workflow `name`.
@@ -291,6 +298,7 @@ impl Catalog {
             sites: if head.is_adopted { Vec::new() } else { head.signers.clone() },
             is_trusted: self.trust.as_ref().is_none_or(|trust| head.is_trusted(&trust.rules)),
             is_of_team: head.is_of_team,
+            is_recent: head.is_recent,
         })
     }
 

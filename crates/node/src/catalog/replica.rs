@@ -23,7 +23,7 @@ use fleet_store::record::{CatalogContent, CatalogEntry, CatalogKey, CatalogStamp
 pub(super) use self::admission::{Admission, Claim};
 use super::held_back::HeldChange;
 use super::row::{Row, hash_of, measure};
-use super::signatures::{is_adopted, is_of_team, signers};
+use super::signatures::{is_adopted, is_of_team, is_recent, signers};
 use super::sums::{Sums, bounds, short};
 
 /// Most deletions removed in one step.
@@ -49,6 +49,8 @@ pub(super) struct EntrySummary {
     pub(super) is_adopted: bool,
     /// Whether a caller with a scope has deployed the workflow.
     pub(super) is_of_team: bool,
+    /// Whether a release after 0.5.0 has first deployed it.
+    pub(super) is_recent: bool,
 }
 
 /// Content of an entry without the file.
@@ -77,6 +79,7 @@ impl EntrySummary {
             signers: signers(&entry.content),
             is_adopted: is_adopted(&entry.content),
             is_of_team: is_of_team(&entry.content),
+            is_recent: is_recent(&entry.content),
         })
     }
 

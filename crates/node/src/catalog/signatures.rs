@@ -4,7 +4,7 @@
 //! file, and store and forward them unchanged. The form: file, signatures (postcard), their length (4 bytes), [`MARK`].
 //!
 //! An *adopted* workflow has [`ADOPTED`] between its file and its signatures: see `adoption`. One that a caller with
-//! a scope has deployed has [`OF_TEAM`] there.
+//! a scope has deployed has [`OF_TEAM`] there. Before both, a release after 0.5.0 writes [`RECENT`].
 
 use fleet_core::{Digest, Error, ErrorKind, SiteName};
 use fleet_store::record::{CatalogContent, CatalogKey, Payload};
@@ -16,6 +16,8 @@ const MARK: &[u8] = b"\xff\xfesigned\x01";
 const ADOPTED: &[u8] = b"\xff\xfeadopted";
 /// Follows the file of a team.
 const OF_TEAM: &[u8] = b"\xff\xfeteam";
+/// Follows a file whose author expects strict evaluation.
+const RECENT: &[u8] = b"\xff\xferecent";
 /// Most signatures of an entry. Further ones replace the oldest.
 const SIGNATURES_MAX: usize = 32;
 
@@ -63,6 +65,18 @@ pub(super) fn is_of_team(content: &CatalogContent) -> bool {
 /// The unsigned workflow `content` with the note that a caller with a scope deploys it.
 pub(super) fn note_team(content: CatalogContent) -> CatalogContent {
     with_note(content, OF_TEAM)
+}
+
+/// Whether a release after 0.5.0 has first deployed `content`.
+pub(super) fn is_recent(content: &CatalogContent) -> bool {
+    let CatalogContent::Workflow { deflated, .. } = content else { return false };
+    let file = split(content).map_or(deflated.as_slice(), |(file, _)| file);
+    [ADOPTED, OF_TEAM].iter().fold(file, |file, note| file.strip_suffix(*note).unwrap_or(file)).ends_with(RECENT)
+}
+
+/// The unsigned workflow `content` with the note that this release deploys it first.
+pub(super) fn note_recent(content: CatalogContent) -> CatalogContent {
+    with_note(content, RECENT)
 }
 
 fn with_note(mut content: CatalogContent, note: &[u8]) -> CatalogContent {

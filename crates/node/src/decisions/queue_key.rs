@@ -35,7 +35,7 @@ impl QueueKey {
     /// # Errors
     /// If it is no expression.
     pub fn new(text: &str) -> Result<Self, KeyError> {
-        let names = Names { variables: &[], interpreter: INTERPRETER_VERSION };
+        let names = Names::from(&[]);
         let program = Program::compile(expression_body(text).unwrap_or(text), names);
         begin_event();
         program

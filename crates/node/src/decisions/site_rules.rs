@@ -97,7 +97,7 @@ mod tests {
             let named = named.map(|may_use_secrets| JobPrincipal {
                 name: "ann".to_owned(),
                 may_use_secrets,
-                is_of_team: false,
+                ..JobPrincipal::default()
             });
             let principal = rules.principal(&site.parse().unwrap(), named);
             assert_eq!(principal.recorded().map(|principal| principal.may_use_secrets), expected, "{site}");

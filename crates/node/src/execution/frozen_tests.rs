@@ -82,7 +82,7 @@ struct CallsMachine {
 }
 
 impl Interpreter for Calls {
-    fn begin(&self, _: JobId, _: &[u8], _: u32, _: &[u8]) -> Result<Box<dyn JobMachine>, ErrorObject> {
+    fn begin(&self, _: JobId, _: &[u8], _: fleet_core::JobRules, _: &[u8]) -> Result<Box<dyn JobMachine>, ErrorObject> {
         Ok(Box::new(CallsMachine { stopped: self.stopped, clock: Arc::clone(&self.clock), heard: 0 }))
     }
 }
@@ -148,6 +148,7 @@ async fn begun(stopped: StoppedWhile) -> (Vec<bool>, Option<EndKind>) {
         journal: Vec::new(),
         finish_within: None,
         scheduled_at: None,
+        is_earlier: false,
     };
     let lease = Lease::new(end, Arc::clone(&deps.clock));
     let mut running = std::pin::pin!(run(job, &deps, lease, control, &send));

@@ -97,8 +97,8 @@ impl Replay {
         has_audience: bool,
     ) -> Result<Self, Error> {
         let mut state = ExecutionState::new(node, job.held_job.job, job.held_job.fence, job.journal_len());
-        let begun =
-            interpreter.begin(job.held_job.job, job.definition.as_slice(), job.interpreter, job.input.as_slice());
+        let rules = fleet_core::JobRules { interpreter: job.interpreter, is_earlier: job.is_earlier };
+        let begun = interpreter.begin(job.held_job.job, job.definition.as_slice(), rules, job.input.as_slice());
         if let Err(error) = &begun {
             state.fail(error)?;
         }

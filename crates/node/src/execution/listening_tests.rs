@@ -76,7 +76,7 @@ struct CountingListener {
 }
 
 impl Interpreter for CountingListener {
-    fn begin(&self, _: JobId, _: &[u8], _: u32, _: &[u8]) -> Result<Box<dyn JobMachine>, ErrorObject> {
+    fn begin(&self, _: JobId, _: &[u8], _: fleet_core::JobRules, _: &[u8]) -> Result<Box<dyn JobMachine>, ErrorObject> {
         Ok(Box::new(self.clone()))
     }
 }
@@ -153,7 +153,7 @@ struct ListeningParent {
 }
 
 impl Interpreter for ListeningParent {
-    fn begin(&self, _: JobId, _: &[u8], _: u32, _: &[u8]) -> Result<Box<dyn JobMachine>, ErrorObject> {
+    fn begin(&self, _: JobId, _: &[u8], _: fleet_core::JobRules, _: &[u8]) -> Result<Box<dyn JobMachine>, ErrorObject> {
         Ok(Box::new(self.clone()))
     }
 }
@@ -274,6 +274,7 @@ async fn run_first_inputs(held_job: HeldJob, store: Store, interpreter: Arc<dyn 
         journal: Vec::new(),
         finish_within: None,
         scheduled_at: None,
+        is_earlier: false,
     };
     let how = run(job, &deps, Lease::new(end, Arc::clone(&deps.clock)), control, &|_| {}).await;
     assert_eq!(how, EndKind::Stopped);

@@ -90,6 +90,8 @@ pub struct AssignedJob {
     pub finish_within: Option<Duration>,
     /// The time for which a schedule has started it.
     pub scheduled_at: Option<Timestamp>,
+    /// See [`fleet_core::JobRules::is_earlier`].
+    pub is_earlier: bool,
 }
 
 impl AssignedJob {

@@ -44,7 +44,13 @@ struct OneEffectMachine {
 }
 
 impl Interpreter for OneEffect {
-    fn begin(&self, _: JobId, definition: &[u8], _: u32, _: &[u8]) -> Result<Box<dyn JobMachine>, ErrorObject> {
+    fn begin(
+        &self,
+        _: JobId,
+        definition: &[u8],
+        _: fleet_core::JobRules,
+        _: &[u8],
+    ) -> Result<Box<dyn JobMachine>, ErrorObject> {
         let blocks = (definition == b"stuck").then(|| self.blocks.lock().unwrap().take()).flatten();
         Ok(Box::new(OneEffectMachine { blocks }))
     }
@@ -112,6 +118,7 @@ async fn control_job(
         journal: records,
         finish_within: None,
         scheduled_at: None,
+        is_earlier: false,
     };
     let running = run(job, deps, Lease::new(end, Arc::clone(&deps.clock)), control, &send);
     let how = tokio::time::timeout(Duration::from_secs(30), running).await.expect("the job ends");
@@ -227,9 +234,15 @@ struct Workflows;
 struct WorkflowMachine(Machine);
 
 impl Interpreter for Workflows {
-    fn begin(&self, job: JobId, definition: &[u8], version: u32, _: &[u8]) -> Result<Box<dyn JobMachine>, ErrorObject> {
+    fn begin(
+        &self,
+        job: JobId,
+        definition: &[u8],
+        rules: fleet_core::JobRules,
+        _: &[u8],
+    ) -> Result<Box<dyn JobMachine>, ErrorObject> {
         let mut workflow = fleet_workflow::parse_definition(definition).unwrap().workflow;
-        workflow.pin(version);
+        workflow.pin(rules.interpreter);
         let workflow = Arc::new(CompiledWorkflow::compile(Arc::new(workflow)).unwrap());
         let context = JobContext { job_id: job.to_string(), runtime_version: version.to_string() };
         Ok(Box::new(WorkflowMachine(Machine::start(workflow, context, &serde_json::Value::Null))))
@@ -363,6 +376,7 @@ async fn aborted_execution_completes_its_write() {
         journal: Vec::new(),
         finish_within,
         scheduled_at: None,
+        is_earlier: false,
     };
     let running = run(job, &deps, Lease::new(end, Arc::clone(&deps.clock)), control, &|_| {});
     let how = tokio::time::timeout(Duration::from_secs(30), running).await.expect("the job ends");
@@ -400,7 +414,7 @@ impl JobFolder for OneCommand {
 }
 
 impl Interpreter for OneCommand {
-    fn begin(&self, _: JobId, _: &[u8], _: u32, _: &[u8]) -> Result<Box<dyn JobMachine>, ErrorObject> {
+    fn begin(&self, _: JobId, _: &[u8], _: fleet_core::JobRules, _: &[u8]) -> Result<Box<dyn JobMachine>, ErrorObject> {
         Ok(Box::new(Self))
     }
 }
@@ -411,7 +425,7 @@ impl JobMachine for OneCommand {
             return vec![Command::Complete { output: output.clone() }];
         }
         let effect = WorkflowEffect::Process(ProcessRequest {
-            program: Program::Shell { command: "pwd".to_owned() },
+            program: Program::Shell { command: "pwd".to_owned(), is_strict: false },
             arguments: Vec::new().into(),
             stdin: None.into(),
             environment: Vec::new().into(),

@@ -93,6 +93,7 @@ async fn run_after(failures: usize, message: Option<Control>) -> (EndKind, Vec<b
         stored_len: None,
         finish_within: Some(Duration::from_secs(60)),
         scheduled_at: None,
+        is_earlier: false,
     };
 
     let (sender, control) = mpsc::channel(16);

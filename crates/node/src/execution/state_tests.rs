@@ -170,7 +170,7 @@ fn program_beyond_the_share_of_its_job_is_not_journaled_as_started() {
     use fleet_workflow::machine::effect::{ProcessRequest, ProcessReturn, Program};
 
     let effect = Effect::Process(ProcessRequest {
-        program: Program::Shell { command: "pay".to_owned() },
+        program: Program::Shell { command: "pay".to_owned(), is_strict: false },
         arguments: Vec::new().into(),
         stdin: None.into(),
         environment: Vec::new().into(),

@@ -96,7 +96,13 @@ impl JobMachine for WordMachine {
 }
 
 impl Interpreter for Words {
-    fn begin(&self, _: JobId, definition: &[u8], _: u32, _: &[u8]) -> Result<Box<dyn JobMachine>, ErrorObject> {
+    fn begin(
+        &self,
+        _: JobId,
+        definition: &[u8],
+        _: fleet_core::JobRules,
+        _: &[u8],
+    ) -> Result<Box<dyn JobMachine>, ErrorObject> {
         let text = std::str::from_utf8(definition).unwrap();
         let words = text.split_whitespace().map(str::to_owned).collect();
         Ok(Box::new(WordMachine { words, done: 0, is_started: false }))

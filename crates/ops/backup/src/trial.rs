@@ -105,7 +105,7 @@ async fn run_job(group: &Group, request: JobRequest) -> Result<(), Error> {
     let JobRequest { job, spec, priority, input, definition, .. } = request;
     let started = Event::started(SystemClock.now().0);
     let commands = InterpreterPort::default()
-        .machine(job, definition.as_slice(), spec.interpreter, input.as_slice())
+        .machine(job, definition.as_slice(), spec.rules(), input.as_slice())
         .map(|mut machine| machine.apply(&started));
     let Ok([Command::Complete { output }]) = commands.as_deref() else {
         return Err(failed("the test job did not complete"));

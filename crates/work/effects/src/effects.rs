@@ -684,7 +684,7 @@ mod tests {
         let allowed = ["secret:*".to_owned()].into();
         let effects = Effects::new(Options { allowed, secrets: vec![provider.clone()], ..Options::default() }).unwrap();
         let process = ProcessRequest {
-            program: Program::Shell { command: String::new() },
+            program: Program::Shell { command: String::new(), is_strict: false },
             arguments: vec![String::new()].into(),
             stdin: None.into(),
             environment: Vec::new().into(),

@@ -257,6 +257,7 @@ impl Intake {
         };
         let has_on_disconnect = document.metadata.get("fleet").is_some_and(|fleet| fleet.get("onDisconnect").is_some());
 
+        let refusal = workflow.refusal().or_else(|| secret_hosts::refusal(&workflow));
         Ok(Definition {
             name,
             settings: document.fleet.clone(),
@@ -265,7 +266,7 @@ impl Intake {
             interpreter: workflow.interpreter,
             digest: Digest::of(&json),
             targets: Targets::of(&workflow),
-            refusal_to_deploy: secret_hosts::refusal(&workflow).or_else(|| lost_files::refusal(&workflow)),
+            refusal_to_deploy: refusal.or_else(|| lost_files::refusal(&workflow)),
             json: Payload::from(json),
         })
     }

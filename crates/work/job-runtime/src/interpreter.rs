@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use fleet_core::cache::Cache;
 use fleet_core::limits::COMPILED_BYTES_MAX;
-use fleet_core::{Digest, JobId, Timestamp};
+use fleet_core::{Digest, JobId, JobRules, Timestamp};
 use fleet_node::ports::{Interpreter, JobMachine};
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::command::{Command, EffectPath};
@@ -20,8 +20,8 @@ const BYTES_PER_BYTE: usize = 48;
 /// Compiles definitions and creates machines. A cheap handle.
 #[derive(Clone)]
 pub struct InterpreterPort {
-    /// By the digest of a definition and its interpreter version.
-    compiled: Cache<CompiledWorkflow, (Digest, u32)>,
+    /// By the digest of a definition and the rules of its jobs.
+    compiled: Cache<CompiledWorkflow, (Digest, JobRules)>,
 }
 
 impl Default for InterpreterPort {
@@ -31,13 +31,13 @@ impl Default for InterpreterPort {
 }
 
 impl InterpreterPort {
-    /// The compiled form of `definition` for jobs that are pinned to the version `interpreter`, from the cache or compiled
-    /// now.
+    /// The compiled form of `definition` for jobs with these `rules`, from the cache or compiled now.
     ///
     /// # Errors
     /// A `configuration` error if this version cannot read it, because an older or newer one accepted it.
-    pub fn compile(&self, definition: &[u8], interpreter: u32) -> Result<Arc<CompiledWorkflow>, ErrorObject> {
-        let key = (Digest::of(definition), interpreter);
+    pub fn compile(&self, definition: &[u8], rules: impl Into<JobRules>) -> Result<Arc<CompiledWorkflow>, ErrorObject> {
+        let rules = rules.into();
+        let key = (Digest::of(definition), rules);
         if let Some(known) = self.compiled.get(key) {
             return Ok(known);
         }
@@ -46,7 +46,8 @@ impl InterpreterPort {
         };
         let mut parsed = fleet_workflow::parse_definition(definition)
             .map_err(|problems| unreadable(problems.first().map(ToString::to_string).unwrap_or_default()))?;
-        parsed.workflow.pin(interpreter);
+        parsed.workflow.pin(rules.interpreter);
+        parsed.workflow.is_earlier = rules.is_earlier;
         let compiled = CompiledWorkflow::compile(Arc::new(parsed.workflow))
             .map_err(|problems| unreadable(problems.first().map(ToString::to_string).unwrap_or_default()))?;
         let compiled = Arc::new(compiled);
@@ -54,7 +55,7 @@ impl InterpreterPort {
         Ok(compiled)
     }
 
-    /// A new machine of `job`, which is pinned to the version `interpreter`.
+    /// A new machine of `job`, which has these `rules`.
     ///
     /// # Errors
     /// As [`Self::compile`]; also if the input is not JSON.
@@ -62,10 +63,10 @@ impl InterpreterPort {
         &self,
         job: JobId,
         definition: &[u8],
-        interpreter: u32,
+        rules: impl Into<JobRules>,
         input: &[u8],
     ) -> Result<Machine, ErrorObject> {
-        let workflow = self.compile(definition, interpreter)?;
+        let workflow = self.compile(definition, rules)?;
         let input = serde_json::from_slice(input)
             .map_err(|error| ErrorObject::standard("validation", 400, "the input is not JSON", error.to_string()))?;
         // The interpreter version to which the job is pinned, not the current one: a replay after an upgrade must have
@@ -80,10 +81,13 @@ impl Interpreter for InterpreterPort {
         &self,
         job: JobId,
         definition: &[u8],
-        interpreter: u32,
+        rules: JobRules,
         input: &[u8],
     ) -> Result<Box<dyn JobMachine>, ErrorObject> {
-        let machine = self.machine(job, definition, interpreter, input)?;
+        let machine = self.machine(job, definition, rules, input)?;
+        if let Some(reason) = machine.refusal() {
+            return Err(ErrorObject::standard("configuration", 400, "the workflow has a mistake", reason));
+        }
         if let Some(reason) = machine.lost_file() {
             return Err(ErrorObject::standard("configuration", 400, "file would be lost", reason.to_owned()));
         }

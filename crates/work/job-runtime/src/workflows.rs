@@ -17,7 +17,7 @@ const ARRIVES_WITHIN: Duration = Duration::from_secs(3);
 /// The pause of a robot that cannot confirm its catalog.
 const ASK_AGAIN_AFTER: Duration = Duration::from_millis(200);
 /// The author of a version that was deleted while its job began. It has the fewest rights.
-const UNKNOWN_AUTHOR: Author = Author { is_trusted: false, is_team: true };
+const UNKNOWN_AUTHOR: Author = Author { is_trusted: false, is_team: true, is_recent: true };
 
 /// Finds workflows. A cheap handle.
 #[derive(Clone)]
@@ -34,14 +34,14 @@ impl Workflows {
         Self { freshness, intake, records_teams: Arc::new(records_teams) }
     }
 
-    /// An author as the site's jobs can record it. Until all nodes are upgraded, none is a team.
+    /// An author as the site's jobs can record it. Until all nodes are upgraded, none is a team, and none is recent.
     pub fn recordable(&self, author: Author) -> Author {
-        Author { is_team: author.is_team && (self.records_teams)(), ..author }
+        if (self.records_teams)() { author } else { Author { is_team: false, is_recent: false, ..author } }
     }
 
     /// The author of the deployed version `row`.
     pub fn author(&self, row: &WorkflowRow) -> Author {
-        self.recordable(Author { is_trusted: row.is_trusted, is_team: row.is_of_team })
+        self.recordable(Author { is_trusted: row.is_trusted, is_team: row.is_of_team, is_recent: row.is_recent })
     }
 
     /// The author of the definition of `spec`, if it is deployed or arrives soon.

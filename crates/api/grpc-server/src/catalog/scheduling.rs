@@ -139,6 +139,7 @@ mod tests {
             sites: Vec::new(),
             is_trusted: true,
             is_of_team: false,
+            is_recent: true,
         };
         names.iter().map(row).collect()
     }

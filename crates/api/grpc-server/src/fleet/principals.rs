@@ -86,7 +86,7 @@ impl FleetService {
     /// The sender as the author of the definition of `spec`, which is not deployed.
     fn sender_as_author(&self, spec: &JobSpec) -> Author {
         let is_trusted = self.sender.may_deploy(&spec.workflow.namespace);
-        self.workflows.recordable(Author { is_trusted, is_team: self.sender.is_team })
+        self.workflows.recordable(Author { is_trusted, is_team: self.sender.is_team, is_recent: true })
     }
 
     /// Whoever has deployed the definition of `spec`; `None` if nobody has, and the sender may still run it.

@@ -167,6 +167,11 @@ impl JobSpec {
         self.workflow.version.ends_with(fleet_core::names::TEST_SUFFIX)
     }
 
+    /// The rules by which its workflow runs.
+    pub fn rules(&self) -> fleet_core::JobRules {
+        fleet_core::JobRules { interpreter: self.interpreter, is_earlier: !self.principal.author().is_recent }
+    }
+
     /// The name of the principal; empty if there is none.
     pub fn principal_name(&self) -> String {
         self.principal.recorded().map(|principal| principal.name.clone()).unwrap_or_default()

@@ -20,12 +20,20 @@ pub struct JobPrincipal {
     /// Whether the author of the definition had a scope. The specification stores it, because 0.5.0 reads only the other fields.
     #[serde(skip)]
     pub is_of_team: bool,
+    /// See [`Author::is_recent`]. The specification stores it too.
+    #[serde(skip)]
+    pub has_recent_author: bool,
 }
 
 impl JobPrincipal {
     /// The caller `name`, who runs a definition of `author`.
     pub fn new(name: String, author: Author) -> Self {
-        Self { name, may_use_secrets: author.is_trusted, is_of_team: author.is_team }
+        Self {
+            name,
+            may_use_secrets: author.is_trusted,
+            is_of_team: author.is_team,
+            has_recent_author: author.is_recent,
+        }
     }
 }
 
@@ -36,6 +44,8 @@ pub struct Author {
     pub is_trusted: bool,
     /// Whether it is limited to namespaces or queues. Its jobs then reach only what names their namespace.
     pub is_team: bool,
+    /// Whether it gave the definition to a release after 0.5.0, and so expects strict evaluation and encoded values.
+    pub is_recent: bool,
 }
 
 /// What a specification says about its principal.
@@ -64,10 +74,12 @@ impl Authorship {
     /// The author of the definition, when the site accepted it.
     pub fn author(&self) -> Author {
         match self {
-            Self::Unrecorded => Author { is_trusted: true, is_team: false },
-            Self::Recorded(principal) => {
-                Author { is_trusted: principal.may_use_secrets, is_team: principal.is_of_team }
-            }
+            Self::Unrecorded => Author { is_trusted: true, is_team: false, is_recent: false },
+            Self::Recorded(principal) => Author {
+                is_trusted: principal.may_use_secrets,
+                is_team: principal.is_of_team,
+                is_recent: principal.has_recent_author,
+            },
         }
     }
 
@@ -99,6 +111,7 @@ enum LastFields {
     RetryOf(JobId),
     WithPrincipal { retry_of: Option<JobId>, principal: JobPrincipal },
     OfTeam { retry_of: Option<JobId>, principal: JobPrincipal },
+    Recent { retry_of: Option<JobId>, principal: JobPrincipal, is_of_team: bool },
 }
 
 impl From<JobSpec> for StoredSpec {
@@ -108,6 +121,9 @@ impl From<JobSpec> for StoredSpec {
         let last = match (spec.retry_of, spec.principal) {
             (None, Authorship::Unrecorded) => LastFields::None,
             (Some(job), Authorship::Unrecorded) => LastFields::RetryOf(job),
+            (retry_of, Authorship::Recorded(principal)) if principal.has_recent_author => {
+                LastFields::Recent { retry_of, is_of_team: principal.is_of_team, principal }
+            }
             (retry_of, Authorship::Recorded(principal)) if principal.is_of_team => {
                 LastFields::OfTeam { retry_of, principal }
             }
@@ -136,6 +152,9 @@ impl From<StoredSpec> for JobSpec {
             LastFields::WithPrincipal { retry_of, principal } => (retry_of, Authorship::Recorded(principal)),
             LastFields::OfTeam { retry_of, principal } => {
                 (retry_of, Authorship::Recorded(JobPrincipal { is_of_team: true, ..principal }))
+            }
+            LastFields::Recent { retry_of, principal, is_of_team } => {
+                (retry_of, Authorship::Recorded(JobPrincipal { is_of_team, has_recent_author: true, ..principal }))
             }
         };
         Self {
@@ -181,8 +200,10 @@ mod tests {
             assert!(!postcard::from_bytes::<JobSpec>(&encoded(&spec)).unwrap().principal.may_use_secrets());
 
             for (is_team, variant) in [(false, 2_u8), (true, 3)] {
-                spec.principal =
-                    Authorship::Recorded(JobPrincipal::new("ann".into(), Author { is_trusted: true, is_team }));
+                spec.principal = Authorship::Recorded(JobPrincipal::new(
+                    "ann".into(),
+                    Author { is_trusted: true, is_team, is_recent: false },
+                ));
                 assert_eq!(encoded(&spec), postcard::to_vec(&(&head, variant, retry_of, "ann", true)).unwrap());
                 assert_eq!(postcard::from_bytes::<JobSpec>(&encoded(&spec)).unwrap(), spec);
             }

@@ -111,7 +111,8 @@ mod tests {
         let state = store.reader(GROUP).unwrap();
         let origin = EventOrigin { kind, name: "name".to_owned(), namespace: namespace.to_owned() };
         let receives = |word: &&str| {
-            let author = Author { is_trusted: !word.ends_with('?'), is_team: word.starts_with("TEAM:") };
+            let author =
+                Author { is_trusted: !word.ends_with('?'), is_team: word.starts_with("TEAM:"), is_recent: true };
             let namespace = word.trim_start_matches("TEAM:").trim_end_matches('?').to_owned();
             Reach { namespace, author, scopes: None }.receives(&state, "paid", Some(&origin)).unwrap()
         };

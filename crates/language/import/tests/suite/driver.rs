@@ -208,7 +208,7 @@ fn file_tool(tool: &str, arguments: &Value) -> Outcome {
 
 fn process(request: &ProcessRequest) -> Outcome {
     let (program, arguments) = match &request.program {
-        Program::Shell { command } => ("sh", vec!["-c", command, "sh"]),
+        Program::Shell { command, .. } => ("sh", vec!["-c", command, "sh"]),
         Program::Script { language, source: ScriptSource::Code(code) } => match language {
             ScriptLanguage::Python => ("python3", vec!["-c", code]),
             ScriptLanguage::Js => ("node", vec!["-e", code]),

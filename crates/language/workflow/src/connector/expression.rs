@@ -16,6 +16,7 @@ use crate::source::{Content, Node};
 const NAMES: Names<'static> = Names {
     variables: &["steps", "connection", "item", "page", "response"],
     interpreter: Feature::Connections.interpreter(),
+    rules: crate::expr::ValueRules::Pasted,
 };
 
 /// A value that is compiled when it is first used.

@@ -11,7 +11,7 @@ use super::start::{self, Start};
 use super::task::settings::read_on_lost;
 use super::tools::{self, FileRules, ToolServer};
 use super::r#try::TryRules;
-use super::value::{integer, list, literal, literal_object, text, word};
+use super::value::{boolean, integer, list, literal, literal_object, text, word};
 use crate::machine::command::OnLost;
 use crate::platform::Platform;
 use crate::source::Content;
@@ -76,6 +76,8 @@ pub struct FleetSettings {
     pub on_lost: Option<OnLost>,
     /// The settings for each `try` that has none.
     pub tries: TryRules,
+    /// `strict: false`: expressions and commands go on after a mistake, as jq and `sh` do.
+    pub is_lenient: bool,
 }
 
 /// `cleanup` and `grace` in `document.metadata.fleet`. Both count from the cancellation.
@@ -219,6 +221,10 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
         read_on_lost(place, reader)
     });
     let tries = TryRules::read(&mut fields, reader);
+    let is_strict = fields.optional("strict", reader, |place, reader| {
+        reader.requires_interpreter(Feature::Values);
+        boolean(place, reader)
+    });
     fields.finish(what, reader);
     Some(FleetSettings {
         tags,
@@ -238,6 +244,7 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
         cleanup,
         on_lost,
         tries,
+        is_lenient: is_strict == Some(false),
     })
 }
 

@@ -12,7 +12,6 @@ use super::value::{any, entries, expression, is_evaluated, list, template};
 use crate::cloud_event::EVENT_TYPE_BYTES_MAX;
 use crate::machine::filter::is_pattern;
 use crate::machine::variables::Stage;
-use crate::problem::Severity;
 use crate::source::Content;
 
 /// Attributes of an event (CloudEvents 1.0). Strings may contain expressions in `${ }`.
@@ -185,7 +184,7 @@ pub(super) fn read_filter(place: &Place<'_>, reader: &mut Reader) -> Option<Even
         if place.members().is_some_and(|members| members.is_empty()) {
             reader.problem(place, "an event filter needs at least one attribute");
         }
-        place.members().unwrap_or_default().iter().for_each(|(_, value)| note_pattern(value, reader));
+        place.members().unwrap_or_default().iter().for_each(|(_, value)| check_pattern(value, reader));
         read_properties(place, &[], read_wanted_type, reader)
     });
     let correlate = fields.optional("correlate", reader, |place, reader| entries(place, reader, read_correlation));
@@ -193,19 +192,19 @@ pub(super) fn read_filter(place: &Place<'_>, reader: &mut Reader) -> Option<Even
     Some(EventFilter { with: with?, correlate: correlate.unwrap_or_default() })
 }
 
-/// Warns about a text in a filter that is also a regular expression, unless its author has evidently written one.
-fn note_pattern(place: &Place<'_>, reader: &mut Reader) {
-    let is_meant = |text: &str| text.starts_with('^') || text.ends_with('$') || text.contains(".*");
+/// Refuses a text in a filter that may be meant as it is, or as a regular expression.
+fn check_pattern(place: &Place<'_>, reader: &mut Reader) {
+    let is_meant = |text: &str| text.starts_with('^') && text.ends_with('$');
     let Some(text) = place.as_text().filter(|text| !text.contains("${") && !is_meant(text) && is_pattern(text)) else {
         return;
     };
 
     let message = format!(
-        "`{text}` is a regular expression here, so other texts match too; write `${{ {} }}` for exactly this text, or \
+        "`{text}` could be a text or a regular expression; write `${{ {} }}` for exactly this text, or \
          `^(…)$` for a pattern",
         Value::from(text)
     );
-    reader.note(place.pointer(), place.node.position, Severity::Warning, message);
+    reader.refuse(place.pointer(), place.node.position, message);
 }
 
 fn read_correlation(place: &Place<'_>, reader: &mut Reader) -> Option<Correlation> {

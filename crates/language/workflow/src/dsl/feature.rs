@@ -90,6 +90,8 @@ pub(crate) enum Feature {
     Folders,
     /// `metadata.fleet.hosts`.
     NamedHosts,
+    /// `raw`, and `metadata.fleet.strict`.
+    Values,
 }
 
 impl Feature {
@@ -124,7 +126,7 @@ impl Feature {
             | Self::Collect
             | Self::Platforms
             | Self::ExactJqFunctions => 10,
-            Self::Repetition | Self::Folders | Self::NamedHosts => 11,
+            Self::Repetition | Self::Folders | Self::NamedHosts | Self::Values => 11,
         }
     }
 }

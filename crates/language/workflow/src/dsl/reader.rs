@@ -180,6 +180,8 @@ pub(crate) struct Reader {
     problems_not_listed: usize,
     /// Features that this version does not support.
     pub(crate) unsupported: Vec<Problem>,
+    /// Mistakes that earlier releases have accepted. The definitions which they have stored must still be read.
+    pub(crate) refusals: Vec<Problem>,
     /// Warnings and explanations about valid parts.
     pub(crate) notes: Vec<Problem>,
     /// The oldest interpreter version that supports everything found so far.
@@ -221,6 +223,7 @@ impl Reader {
             problems: Vec::new(),
             problems_not_listed: 0,
             unsupported: Vec::new(),
+            refusals: Vec::new(),
             notes: Vec::new(),
             interpreter: 1,
             references: Vec::new(),
@@ -288,6 +291,13 @@ impl Reader {
         if self.unsupported.len() < MAX_PROBLEMS {
             let message = format!("this version does not support {}", what.into());
             self.unsupported.push(Problem::new(pointer, position, Severity::Error, message));
+        }
+    }
+
+    /// Records a mistake that earlier releases have accepted.
+    pub(crate) fn refuse(&mut self, pointer: String, position: Position, message: impl Into<String>) {
+        if self.refusals.len() < MAX_PROBLEMS {
+            self.refusals.push(Problem::new(pointer, position, Severity::Error, message.into()));
         }
     }
 

@@ -11,8 +11,7 @@ use super::feature::Feature;
 use super::fields::Fields;
 use super::reader::{Place, Reader};
 use super::value::{boolean, literal_object, word};
-use crate::expr::{self, Names};
-use crate::machine::INTERPRETER_VERSION;
+use crate::expr;
 use crate::problem::Severity;
 use crate::source::Node;
 
@@ -146,7 +145,7 @@ fn read_interval(place: &Place<'_>, reader: &mut Reader) -> Option<u64> {
 
 fn read_key(place: &Place<'_>, reader: &mut Reader) -> Option<String> {
     let key = non_empty_text(place, reader)?;
-    if let Err(problem) = expr::check(&key, Names { variables: &[], interpreter: INTERPRETER_VERSION }) {
+    if let Err(problem) = expr::check(&key, &[]) {
         reader.problem(place, format!("must be an expression such as `.id`: {problem}"));
     }
     Some(key)

@@ -3,12 +3,10 @@
 
 use jaq_core::load::lex::{Lexer, StrPart, Tok, Token};
 use jaq_core::load::parse::{BinaryOp, Term};
-use jaq_core::ops::Cmp;
-use jaq_core::path::Part;
 
 use super::pattern;
 use super::program::inspect;
-use super::results::{self, Results, children, plain_text};
+use super::results::{self, Results, all_terms, children, plain_text};
 use crate::problem::Severity;
 
 /// Functions whose first argument is a regular expression, and the position of their flags.
@@ -32,8 +30,8 @@ pub(crate) fn about(text: &str) -> Vec<(Severity, String)> {
 fn about_whole(text: &str, whole: &Term<&str>) -> Vec<(Severity, String)> {
     let mut advice = Vec::new();
     if results::of(whole) == Results::Several {
-        let message = "the expression can have several results, and only the first one is used; write `[ … ]` for all \
-                       of them, or `first( … )`";
+        let message = "the expression can have several results, but its place takes one; write `[ … ]` for all of them, or \
+                       `first( … )`";
         advice.push((Severity::Warning, message.to_owned()));
     }
 
@@ -51,27 +49,8 @@ fn about_whole(text: &str, whole: &Term<&str>) -> Vec<(Severity, String)> {
     advice
 }
 
-/// A term and all terms inside it.
-pub(super) fn all_terms<'t, 's>(whole: &'t Term<&'s str>) -> Vec<&'t Term<&'s str>> {
-    let mut all = vec![whole];
-    let mut next = 0;
-    while let Some(term) = all.get(next).copied() {
-        all.extend(children(term));
-        next += 1;
-    }
-    all
-}
-
 fn about_term(term: &Term<&str>) -> Option<(Severity, String)> {
     match term {
-        Term::BinOp(left, BinaryOp::Cmp(Cmp::Lt | Cmp::Le | Cmp::Gt | Cmp::Ge), right) => {
-            let number = number_in_quotes(right, left).or_else(|| number_in_quotes(left, right))?;
-            let message = format!(
-                "`\"{number}\"` is a text: every number is below it, and texts are compared letter by letter; write \
-                 `{number}`, and convert a text with `tonumber`"
-            );
-            Some((Severity::Warning, message))
-        }
         Term::TryCatch(body, Some(handler)) if reads_input(handler) && !matches!(**body, Term::Call("error", _)) => {
             Some((Severity::Note, "`catch` receives error messages in other words than in jq".to_owned()))
         }
@@ -110,17 +89,6 @@ fn lacks_date(format: &str) -> bool {
 fn changes_date(left: &Term<&str>, right: &Term<&str>) -> bool {
     matches!(left, Term::BinOp(_, BinaryOp::Assign | BinaryOp::Update | BinaryOp::UpdateMath(_), _))
         && all_terms(right).iter().any(|term| matches!(term, Term::Call("mktime", _)))
-}
-
-/// The text of `quoted`, if it is a number and `other` may be one.
-fn number_in_quotes<'s>(quoted: &Term<&'s str>, other: &Term<&str>) -> Option<&'s str> {
-    let is_text = |term: &&Term<&str>| match term {
-        Term::Str(Some(_), _) | Term::Call("tostring" | "strftime", _) => true,
-        Term::Path(_, path) => matches!(path.0.last(), Some((Part::Range(Some(_), _) | Part::Range(_, Some(_)), _))),
-        _ => false,
-    };
-    let number = plain_text(quoted).filter(|text| serde_json::from_str::<serde_json::Number>(text).is_ok())?;
-    (!matches!(other, Term::Str(..)) && !all_terms(other).iter().any(is_text)).then_some(number)
 }
 
 fn reads_input(whole: &Term<&str>) -> bool {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use jaq_core::ops::Math;
 
 use super::meter::{self, Limit};
+use super::strict::{self, check_operands};
 use super::val::{Object, Val};
 
 /// A value, or an error that `try` can catch.
@@ -20,7 +21,9 @@ impl From<Limit> for Error {
     }
 }
 
+/// jq refuses these operands too, so `try` catches the error. If nothing does, strict evaluation explains it.
 fn wrong(left: Val, operation: Math, right: Val) -> ValR {
+    strict::note_refused(&left, &right);
     Err(Error::math(left, operation, right))
 }
 
@@ -43,6 +46,7 @@ impl Add for Val {
         if let Some(sum) = numbers(&self, &other, i64::checked_add, |left, right| left + right) {
             return Ok(sum);
         }
+        check_operands(&self, Math::Add, &other)?;
         match (self, other) {
             (Self::Null, value) | (value, Self::Null) => Ok(value),
             (Self::Str(left), Self::Str(right)) => {
@@ -84,6 +88,7 @@ impl Mul for Val {
         if let Some(product) = numbers(&self, &other, i64::checked_mul, |left, right| left * right) {
             return Ok(product);
         }
+        check_operands(&self, Math::Mul, &other)?;
         match (self, other) {
             (Self::Str(text), number) | (number, Self::Str(text)) if number.as_float().is_some() => {
                 repeat(&text, number.as_float().unwrap_or(0.0))

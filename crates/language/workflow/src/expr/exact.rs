@@ -5,7 +5,7 @@ use jaq_core::native::{Fun, bome, run, unary, v};
 use super::arithmetic::{Error, ValR, fractional_remainder};
 use super::natives::{self, Kind};
 use super::val::Val;
-use super::{meter, table, update};
+use super::{meter, strict, table, update};
 
 /// The name of the function for `%` as in earlier versions. No author can write it.
 pub(super) const FRACTIONAL_REMAINDER: &str = "%.";
@@ -96,6 +96,6 @@ fn to_number(value: Val) -> ValR {
     let whole = text.parse().map(Val::Int).or_else(|_| text.parse().map(Val::Unsigned)).ok();
     let fraction = || text.parse::<f64>().ok().filter(|number| number.is_finite()).map(Val::number);
     let number = whole.or_else(fraction).ok_or_else(|| Error::str("cannot parse as a number"))?;
-    meter::note_rounding(matches!(number, Val::Float(_)) && super::rounds_integer(text));
+    strict::check_rounding(matches!(number, Val::Float(_)) && super::rounds_integer(text))?;
     Ok(number)
 }

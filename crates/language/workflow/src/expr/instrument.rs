@@ -13,7 +13,7 @@ use jaq_core::load::parse::{BinaryOp, Def, Pattern, Term};
 use jaq_core::path::{Opt, Part, Path};
 
 use super::natives::TICK;
-use super::rewrite;
+use super::{rewrite, strict};
 
 /// Maximum nesting of an expression, including its own functions.
 pub(super) const NESTING_MAX: usize = 200;
@@ -27,6 +27,8 @@ pub(super) enum Origin {
     Library,
     /// The author of a workflow.
     Author,
+    /// The same, with the checks of [`strict`].
+    StrictAuthor,
 }
 
 /// A function that is in scope.
@@ -150,6 +152,7 @@ impl<'s> Instrument<'s> {
             Term::Call(name, arguments) => self.call(name, arguments, depth)?,
             Term::Path(head, path) => self.path(*head, path, depth)?,
         };
+        let term = if self.origin == Origin::StrictAuthor { strict::checked(term, &mut self.called) } else { term };
         // Called functions count with the height of their bodies, because this limit protects the stack.
         if depth + height > NESTING_MAX {
             return Err(too_deep());
@@ -302,7 +305,7 @@ impl<'s> Instrument<'s> {
     /// Rewrites a definition and adds its function to the scope.
     fn define(&mut self, definition: Def<&'s str>, depth: usize) -> Result<(Def<&'s str>, usize), String> {
         let Def { name, args, body } = definition;
-        let is_author = self.origin == Origin::Author;
+        let is_author = self.origin != Origin::Library;
         if let Some(parameter) = args.iter().find(|parameter| is_author && !parameter.starts_with('$')) {
             let hint = format!("`${parameter}` instead of `{parameter}`");
             return Err(format!("the parameters of the function `{name}` must be values: {hint}"));
@@ -328,7 +331,7 @@ impl<'s> Instrument<'s> {
         let signature = (name, arguments.len());
         let mut highest = 0;
         match self.locals.iter().rev().find(|local| local.name == signature) {
-            Some(local) if local.open && self.origin == Origin::Author => {
+            Some(local) if local.open && self.origin != Origin::Library => {
                 return Err(format!("the function `{name}` calls itself; recursion is not allowed here"));
             }
             Some(local) if !local.open => highest = local.height,

@@ -9,8 +9,8 @@ use jaq_core::path::Opt;
 use jaq_core::{Exn, ValX};
 
 use super::arithmetic::{Error, ValR};
-use super::meter;
 use super::val::{Array, Object, Val};
+use super::{meter, strict};
 
 impl From<bool> for Val {
     fn from(value: bool) -> Self {
@@ -104,7 +104,7 @@ impl Val {
         meter::step(1)?;
         Ok(match (self, index) {
             (Self::Null, Self::Str(_) | Self::Int(_) | Self::Float(_) | Self::Null | Self::Obj(_)) => Self::Null,
-            (Self::Obj(object), Self::Str(key)) => object.members().get(key).cloned().unwrap_or_default(),
+            (Self::Obj(_), Self::Str(key)) => self.member(key),
             (Self::Arr(array), Self::Int(_) | Self::Float(_) | Self::Unsigned(_)) => {
                 let items = array.items();
                 let found = position(index.as_float().unwrap_or(f64::NAN), items.len());
@@ -117,6 +117,15 @@ impl Val {
             }
             _ => return Err(Error::index(self.clone(), index.clone())),
         })
+    }
+
+    /// The member `key` of an object, or `null`.
+    pub(super) fn member(&self, key: &str) -> Self {
+        let member = self.get(key).cloned().unwrap_or_default();
+        if matches!(member, Self::Null) {
+            strict::note_null(self, key);
+        }
+        member
     }
 
     fn not_iterable(self) -> Error {
@@ -134,6 +143,9 @@ fn update_member<'a, I: Iterator<Item = ValX<'a, Val>>>(
     key: &Arc<str>,
     update: impl Fn(Val) -> I,
 ) -> ValX<'a, Val> {
+    if object.members().get(key).is_none_or(|old| matches!(old, Val::Null)) {
+        strict::note_null(&Val::Obj(Arc::clone(&object)), key);
+    }
     let (value, done) = Val::change_object(object, |object| {
         let old = object.take(key).unwrap_or_default();
         object.put(key, first(update(old))?);

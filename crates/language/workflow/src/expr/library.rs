@@ -3,8 +3,9 @@
 //! Everything that accesses the machine is removed, such as `env`, `input`, `debug` and the local time zone. An expression
 //! is compiled only with the definitions it needs, and most need none.
 //!
-//! There are three libraries, each built on the one before: that of the first interpreter versions, that for
-//! [`Semantics::jq_functions`], and that for [`Semantics::exact_jq`]. The library of a released version never changes.
+//! There are four libraries, each built on the one before: that of the first interpreter versions, and those for
+//! [`Semantics::jq_functions`], [`Semantics::exact_jq`] and [`Semantics::checked_values`]. The library of a released version never
+//! changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
@@ -96,6 +97,9 @@ const JQ_DEFINITIONS: &str = include_str!("jq_1_6.jq");
 /// Definitions for [`Semantics::exact_jq`].
 const EXACT_DEFINITIONS: &str = include_str!("jq_exact.jq");
 
+/// Definitions for [`Semantics::checked_values`].
+const VALUE_DEFINITIONS: &str = include_str!("jq_values.jq");
+
 /// A definition and the functions it calls.
 struct Definition {
     code: Def<&'static str>,
@@ -133,10 +137,13 @@ impl Library {
         static FIRST: OnceLock<Library> = OnceLock::new();
         static JQ: OnceLock<Library> = OnceLock::new();
         static EXACT: OnceLock<Library> = OnceLock::new();
+        static VALUES: OnceLock<Library> = OnceLock::new();
 
         let semantics = Semantics::of(interpreter);
-        if semantics.exact_jq {
-            EXACT.get_or_init(Self::exact)
+        if semantics.checked_values {
+            VALUES.get_or_init(|| Self::exact(Feature::Values, &[EXACT_DEFINITIONS, VALUE_DEFINITIONS]))
+        } else if semantics.exact_jq {
+            EXACT.get_or_init(|| Self::exact(Feature::ExactJqFunctions, &[EXACT_DEFINITIONS]))
         } else if semantics.jq_functions {
             JQ.get_or_init(|| Self::new(Feature::JqFunctions.interpreter(), &[DEFINITIONS, JQ_DEFINITIONS]))
         } else {
@@ -144,15 +151,15 @@ impl Library {
         }
     }
 
-    fn exact() -> Self {
-        let mut library = Self::new(Feature::ExactJqFunctions.interpreter(), &[DEFINITIONS, JQ_DEFINITIONS]);
+    fn exact(feature: Feature, ours: &[&'static str]) -> Self {
+        let mut library = Self::new(feature.interpreter(), &[DEFINITIONS, JQ_DEFINITIONS]);
         // A definition would hide the function in Rust.
         for (name, arguments, _) in exact::functions() {
             library.definitions.remove(&(name, arguments.len()));
         }
 
-        let definitions = jaq_core::load::parse(EXACT_DEFINITIONS, |parser| parser.defs());
-        definitions.into_iter().flatten().for_each(|definition| library.define(definition, true));
+        let definitions = ours.iter().filter_map(|text| jaq_core::load::parse(text, |parser| parser.defs()));
+        definitions.flatten().for_each(|definition| library.define(definition, true));
         library
     }
 

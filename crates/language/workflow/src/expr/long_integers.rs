@@ -18,6 +18,11 @@ pub(crate) fn may_be_rounded(value: &Value) -> bool {
     }
 }
 
+/// Whether `float` is so large that it stands for an integer which arithmetic or parsing has rounded.
+pub(super) fn is_beyond_integers(float: f64) -> bool {
+    float.is_finite() && float.abs() >= SIGNED_LIMIT
+}
+
 /// Whether parsing changes digits of an integer in `json`.
 #[must_use]
 pub fn rounds_integer(json: &str) -> bool {

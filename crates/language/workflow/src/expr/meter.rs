@@ -88,6 +88,8 @@ pub(super) enum Limit {
     PathLength,
     /// Nobody waits for the result.
     Interrupted,
+    /// Strict evaluation has found a mistake, and has its own message.
+    Mistake,
 }
 
 impl fmt::Display for Limit {
@@ -105,6 +107,7 @@ impl fmt::Display for Limit {
             Self::UpdateDepth => write!(formatter, "updates are nested deeper than {UPDATE_DEPTH_MAX} levels"),
             Self::PathLength => write!(formatter, "a path is longer than {VALUE_DEPTH_MAX} parts"),
             Self::Interrupted => write!(formatter, "the expression was interrupted"),
+            Self::Mistake => write!(formatter, "the expression has a mistake"),
         }
     }
 }

@@ -16,7 +16,7 @@ use super::occurrences::occurrences;
 use super::order::rank;
 use super::pattern::{self, Groups, Parts};
 use super::val::Val;
-use super::{exact, may_be_rounded, rounds_integer};
+use super::{exact, may_be_rounded, rounds_integer, strict};
 use crate::dsl::feature::Feature;
 
 /// The function that counts a step. [`super::instrument`] inserts calls of it into every expression.
@@ -95,6 +95,9 @@ pub(super) fn functions(interpreter: u32) -> Vec<Fun<Kind>> {
     // If two functions have the same name, the first one is called.
     let semantics = Semantics::of(interpreter);
     let mut functions = if semantics.exact_jq { exact::functions() } else { Vec::new() };
+    if semantics.checked_values {
+        functions.extend(strict::functions());
+    }
     if semantics.jq_functions {
         functions.extend(corrected());
     }
@@ -200,7 +203,7 @@ fn parse_json(value: &Val) -> ValR {
     meter::allocate((text.len() as u64).saturating_mul(8))?;
     match serde_json::from_str::<serde_json::Value>(text) {
         Ok(parsed) => {
-            meter::note_rounding(may_be_rounded(&parsed) && rounds_integer(text));
+            strict::check_rounding(may_be_rounded(&parsed) && rounds_integer(text))?;
             Ok(Val::from(&parsed))
         }
         Err(_) if text == "nan" => Ok(Val::Float(f64::NAN)),
@@ -230,7 +233,16 @@ fn sum(value: Val) -> ValR {
     if let Some(items) = value.as_items().filter(are_texts) {
         return join_texts(items, "");
     }
-    jaq_core::ValT::values(value).try_fold(Val::Null, |sum, item| sum + item?)
+    let mut items = jaq_core::ValT::values(value);
+    if !strict::is_strict() {
+        return items.try_fold(Val::Null, |sum, item| sum + item?);
+    }
+
+    let Some(first) = items.next() else { return Ok(Val::Null) };
+    match items.try_fold(first?, |sum, item| sum + item?)? {
+        Val::Null => Val::Null + Val::Int(0),
+        sum => Ok(sum),
+    }
 }
 
 fn join(value: &Val, separator: &Val) -> ValR {

@@ -16,8 +16,9 @@ use super::interrupt::Interrupt;
 use super::library::{self, Library};
 use super::meter::{self, Budget, Limit};
 use super::natives::Kind;
+use super::strict::{self, Demand, Lookups, Mistake};
 use super::val::Val;
-use super::{Names, rewrite};
+use super::{Names, ValueRules, rewrite};
 use crate::dsl::feature::Feature;
 use crate::machine::stack::on_big_stack;
 
@@ -37,6 +38,9 @@ const MAIN_CODE: &str = "whole_expression__";
 
 type Tokens<'s> = Vec<Token<&'s str>>;
 
+/// Changes the term of an expression before it is compiled.
+pub(super) type Reshape = for<'s> fn(Term<&'s str>) -> Term<&'s str>;
+
 /// A compiled expression. Evaluating it returns the first output, or `null` if there is none.
 pub struct Program {
     text: String,
@@ -47,6 +51,8 @@ pub struct Program {
     pub(super) takes_large_data: bool,
     /// Whether it has the results of [`Semantics::exact_jq`].
     pub(super) is_exact: bool,
+    /// Whether it refuses mistakes.
+    is_strict: bool,
 }
 
 enum Code {
@@ -66,17 +72,22 @@ impl fmt::Debug for Program {
 impl Program {
     /// Compiles an expression without its `${ }`.
     pub fn compile<'a>(text: &str, names: impl Into<Names<'a>>) -> Result<Self, String> {
-        let names = names.into();
+        Self::compile_reshaped(text, names.into(), |term| term)
+    }
+
+    /// Compiles what `reshape` makes of an expression.
+    pub(super) fn compile_reshaped(text: &str, names: Names<'_>, reshape: Reshape) -> Result<Self, String> {
         if text.len() > EXPRESSION_BYTES_MAX {
             return Err(format!("the expression is longer than {EXPRESSION_BYTES_MAX} bytes"));
         }
         if openings(text)? <= SHALLOW_MAX {
-            return contained(|| Self::compile_here(text, names), Err);
+            return contained(|| Self::compile_here(text, names, reshape), Err);
         }
-        on_big_stack(|| contained(|| Self::compile_here(text, names), Err)).map_err(|error| no_thread(&error))?
+        on_big_stack(|| contained(|| Self::compile_here(text, names, reshape), Err))
+            .map_err(|error| no_thread(&error))?
     }
 
-    fn compile_here(text: &str, names: Names<'_>) -> Result<Self, String> {
+    fn compile_here(text: &str, names: Names<'_>, reshape: Reshape) -> Result<Self, String> {
         let is_exact = Semantics::of(names.interpreter).exact_jq;
         // The tokens as written give the better message for an error.
         let mut term = parse(text, |tokens| tokens)?;
@@ -84,12 +95,14 @@ impl Program {
             term = parse(text, rewrite::mark_remainders)?;
         }
 
+        let term = reshape(term);
         let (code, interpreter) = match keys_of(&term, names.variables) {
             Some(code) => (code, 1),
             None => compile_filter(text, term, names)?,
         };
         let takes_large_data = Semantics::of(names.interpreter).large_data;
-        Ok(Self { text: text.to_owned(), code, interpreter, takes_large_data, is_exact })
+        let is_strict = names.rules == ValueRules::Strict;
+        Ok(Self { text: text.to_owned(), code, interpreter, takes_large_data, is_exact, is_strict })
     }
 
     /// An expression that contains only the secret at `keys`.
@@ -100,6 +113,7 @@ impl Program {
             interpreter: 1,
             takes_large_data: false,
             is_exact: false,
+            is_strict: false,
         }
     }
 
@@ -124,31 +138,101 @@ impl Program {
     /// Evaluates the expression on `input` at the recorded time. `variable` returns the value of each variable. The
     /// steps count towards the budget of the event ([`super::begin_event`]).
     pub fn evaluate(&self, input: &Val, variable: &dyn Fn(&str) -> Val, now_ms: u64) -> Result<Val, String> {
-        match &self.code {
-            Code::Keys { variable: None, keys } => follow(input.clone(), keys),
-            Code::Keys { variable: Some(name), keys } => follow(variable(name), keys),
-            Code::Filter { filter, variables, deep } => {
-                let values: Vec<Val> = variables.iter().map(|name| variable(name)).collect();
-                let data_bytes = values.iter().map(Val::bytes).fold(input.bytes(), u64::saturating_add);
-                let budget = if self.takes_large_data { Budget::for_data(data_bytes) } else { Budget::LEAST };
-                meter::admit_evaluation(budget).map_err(|limit| limit.to_string())?;
-                let failed = |message| (Err(message), meter::Usage::default());
-                let work = || {
-                    meter::begin(now_ms, budget, self.is_exact);
-                    (contained(|| run(filter, input, values), failed), meter::take_rounding())
-                };
-                let ((result, usage), has_rounded) = if *deep {
-                    let signal = Interrupt::of_thread();
-                    on_big_stack(|| signal.watch(work)).map_err(|error| no_thread(&error))?
-                } else {
-                    work()
-                };
-                meter::add_to_event(usage);
-                meter::note_rounding(has_rounded);
-                result
-            }
-        }
+        self.evaluate_for(Demand::Any, input, variable, now_ms)
     }
+
+    /// As [`Self::evaluate`], for a place with this `demand`.
+    pub(super) fn evaluate_for(
+        &self,
+        demand: Demand,
+        input: &Val,
+        variable: &dyn Fn(&str) -> Val,
+        now_ms: u64,
+    ) -> Result<Val, String> {
+        let (filter, variables, deep) = match &self.code {
+            Code::Keys { variable: name, keys } => {
+                let start = name.as_deref().map_or_else(|| input.clone(), variable);
+                let value = follow(start.clone(), keys)?;
+                // A filter's input is the event, which may lack anything.
+                let is_own = name.is_some() || demand != Demand::Expected;
+                let is_missing = matches!(value, Val::Null) && is_own && lacks(&start, keys);
+                let Some(mistake) = demand.mistake(&value, is_missing).filter(|_| self.is_strict) else {
+                    return Ok(value);
+                };
+                let lookups = Lookups::of(|| drop(follow(start, keys)));
+                return Err(strict::explain(&mistake, &lookups, &self.text, input, variable));
+            }
+            Code::Filter { filter, variables, deep } => (filter, variables, *deep),
+        };
+
+        let values: Vec<Val> = variables.iter().map(|name| variable(name)).collect();
+        let data_bytes = values.iter().map(Val::bytes).fold(input.bytes(), u64::saturating_add);
+        let budget = if self.takes_large_data { Budget::for_data(data_bytes) } else { Budget::LEAST };
+        meter::admit_evaluation(budget).map_err(|limit| limit.to_string())?;
+        let evaluation = Evaluation { program: self, filter, input, demand, budget, now_ms };
+        let evaluated = on_its_stack(deep, || evaluation.run(values))?;
+        meter::add_to_event(evaluated.usage);
+        meter::note_rounding(evaluated.has_rounded);
+        let Some(mistake) = evaluated.mistake else { return evaluated.result };
+
+        let values: Vec<Val> = variables.iter().map(|name| variable(name)).collect();
+        let lookups = on_its_stack(deep, || Lookups::of(|| drop(evaluation.run(values))))?;
+        Err(strict::explain(&mistake, &lookups, &self.text, input, variable))
+    }
+}
+
+/// One evaluation of a filter.
+struct Evaluation<'a> {
+    program: &'a Program,
+    filter: &'a Filter<Kind>,
+    input: &'a Val,
+    demand: Demand,
+    budget: Budget,
+    now_ms: u64,
+}
+
+struct Evaluated {
+    result: Result<Val, String>,
+    /// What makes the result invalid, or is the cause of its error.
+    mistake: Option<Mistake>,
+    usage: meter::Usage,
+    has_rounded: bool,
+}
+
+impl Evaluation<'_> {
+    /// Runs on this thread, with these `values` of the variables.
+    fn run(&self, values: Vec<Val>) -> Evaluated {
+        let Program { is_exact, is_strict, .. } = *self.program;
+        meter::begin(self.now_ms, self.budget, is_exact);
+        let failed = |message| (Err(message), meter::Usage::default());
+        let work = || contained(|| run(self.filter, self.input, values), failed);
+        let ((result, usage), noted) = strict::watching(is_strict, work);
+
+        let has_stopped = meter::reached() == Some(Limit::Mistake);
+        let mistake = match &result {
+            Ok(value) => self.demand.mistake(value, false).filter(|_| is_strict),
+            Err(message) => noted.filter(|_| has_stopped || message.starts_with("cannot calculate")),
+        };
+        if has_stopped {
+            // Otherwise all values would count as equal until the next evaluation.
+            meter::begin(self.now_ms, self.budget, is_exact);
+        }
+        Evaluated { result, mistake, usage, has_rounded: meter::take_rounding() }
+    }
+}
+
+/// Runs `work` here, or on a separate stack if its expression is `deep`.
+fn on_its_stack<T: Send>(deep: bool, work: impl FnOnce() -> T + Send) -> Result<T, String> {
+    if !deep {
+        return Ok(work());
+    }
+    let signal = Interrupt::of_thread();
+    on_big_stack(|| signal.watch(work)).map_err(|error| no_thread(&error))
+}
+
+/// Whether one of `keys` is missing on the way from `value`.
+fn lacks(value: &Val, keys: &[String]) -> bool {
+    keys.iter().try_fold(value, |value, key| value.get(key)).is_none()
 }
 
 fn no_thread(error: &std::io::Error) -> String {
@@ -165,7 +249,15 @@ fn contained<T>(work: impl FnOnce() -> T, failed: impl FnOnce(String) -> T) -> T
 /// The first output of a filter, and what it has used of its budget.
 fn run(filter: &Filter<Kind>, input: &Val, values: Vec<Val>) -> (Result<Val, String>, meter::Usage) {
     let context = Ctx::<Kind>::new(&filter.lut, Vars::new(values));
-    let first = filter.id.run((context, input.clone())).next();
+    let mut outputs = filter.id.run((context, input.clone()));
+    let mut first = outputs.next();
+    if strict::is_strict() && matches!(first, Some(Ok(_))) {
+        match outputs.next() {
+            Some(Ok(_)) => drop(strict::refuse(Mistake::SeveralResults)),
+            Some(failure) => first = Some(failure),
+            None => {}
+        }
+    }
     let result = match (meter::reached(), first) {
         (Some(limit), _) => Err(limit.to_string()),
         (None, None) => Ok(Val::Null),
@@ -213,7 +305,7 @@ fn follow(mut value: Val, keys: &[String]) -> Result<Val, String> {
     for key in keys {
         value = match value {
             Val::Null => return Ok(Val::Null),
-            Val::Obj(_) => value.get(key).cloned().unwrap_or_default(),
+            Val::Obj(_) => value.member(key),
             other => return Err(format!("cannot index {other} with {}", Val::text(key.as_str()))),
         };
     }
@@ -314,7 +406,8 @@ fn keys_of(term: &Term<&str>, variables: &[&str]) -> Option<Code> {
 /// Compiles a filter. Also returns the oldest interpreter version that knows its functions.
 fn compile_filter<'s>(text: &'s str, term: Term<&'s str>, names: Names<'s>) -> Result<(Code, u32), String> {
     let (variables, library) = (names.variables, Library::of(names.interpreter));
-    let mut instrument = Instrument::new(Origin::Author, Semantics::of(names.interpreter).exact_jq);
+    let origin = if names.rules == ValueRules::Strict { Origin::StrictAuthor } else { Origin::Author };
+    let mut instrument = Instrument::new(origin, Semantics::of(names.interpreter).exact_jq);
     let (body, height) = instrument.term(term)?;
     let Instrument { called, variables: read, .. } = instrument;
     for (name, arity) in &called {
@@ -339,8 +432,8 @@ fn compile_filter<'s>(text: &'s str, term: Term<&'s str>, names: Names<'s>) -> R
     let knows_all = |version: &u32| {
         called.iter().all(|call| rewrite::FUNCTIONS.contains(&call.0) || Library::of(*version).knows(*call))
     };
-    let earlier = [1, Feature::JqFunctions.interpreter()];
-    let interpreter = earlier.into_iter().find(knows_all).unwrap_or(Feature::ExactJqFunctions.interpreter());
+    let earlier = [1, Feature::JqFunctions.interpreter(), Feature::ExactJqFunctions.interpreter()];
+    let interpreter = earlier.into_iter().find(knows_all).unwrap_or(Feature::Values.interpreter());
     let deep = recursive || height > SHALLOW_MAX;
     Ok((Code::Filter { filter: Box::new(filter), variables, deep }, interpreter))
 }

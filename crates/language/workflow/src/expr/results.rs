@@ -96,6 +96,17 @@ fn at_depth(term: &Term<&str>, depth: usize) -> Results {
     }
 }
 
+/// A term and all terms inside it.
+pub(super) fn all_terms<'t, 's>(whole: &'t Term<&'s str>) -> Vec<&'t Term<&'s str>> {
+    let mut all = vec![whole];
+    let mut next = 0;
+    while let Some(term) = all.get(next).copied() {
+        all.extend(children(term));
+        next += 1;
+    }
+    all
+}
+
 /// The terms directly inside `term`, except the keys in patterns.
 pub(super) fn children<'t, 's>(term: &'t Term<&'s str>) -> Vec<&'t Term<&'s str>> {
     match term {

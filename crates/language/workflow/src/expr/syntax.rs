@@ -1,8 +1,8 @@
-//! Facts about the syntax of an expression, for warnings.
+//! Facts about the syntax of an expression, for the validator.
 
 use jaq_core::load::lex::StrPart;
 use jaq_core::load::parse::{BinaryOp, Term};
-use jaq_core::path::Part;
+use jaq_core::path::{Opt, Part};
 
 use super::program::{inspect, shallow_term};
 
@@ -26,7 +26,8 @@ fn input_keys_of<'s>(whole: &Term<&'s str>) -> Vec<InputKey<'s>> {
     while let Some((term, has_default)) = terms.pop() {
         let inner: Vec<&Term<&str>> = match term {
             Term::Path(head, path) => {
-                if let (Term::Id, Some((Part::Index(Term::Str(None, text)), _))) = (&**head, path.0.first())
+                if let (Term::Id, Some((Part::Index(Term::Str(None, text)), Opt::Essential))) =
+                    (&**head, path.0.first())
                     && let [StrPart::Str(name)] = text.as_slice()
                 {
                     keys.push(InputKey { name, has_default });

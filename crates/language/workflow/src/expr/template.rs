@@ -10,9 +10,10 @@ use fleet_semantics::Semantics;
 use serde_json::Value;
 
 use super::meter;
+use super::place::{Composition, Place};
 use super::program::Program;
 use super::val::Val;
-use super::{LARGE_VALUE_BYTES_MAX, Names, RESULT_BYTES_MAX, Scope, VALUE_DEPTH_MAX, expression_body};
+use super::{Demand, LARGE_VALUE_BYTES_MAX, Names, RESULT_BYTES_MAX, Scope, VALUE_DEPTH_MAX, expression_body};
 
 /// The function that compiles a string: [`Template::compile_text`] or [`Template::compile_loosely`].
 pub type ReadText = fn(&str, Names<'_>) -> Result<Template, String>;
@@ -28,6 +29,8 @@ pub enum Template {
     Loose(Program, Val),
     /// Text with expressions in it.
     Text(Vec<Piece>),
+    /// A text whose values are encoded for this place.
+    Placed(Composition, Place),
     /// An array that contains expressions.
     Array(Vec<Template>),
     /// An object that contains expressions.
@@ -45,7 +48,11 @@ pub enum Piece {
 
 impl Template {
     /// Compiles a value with `read` for its strings.
-    pub fn compile(value: &Value, names: Names<'_>, read: ReadText) -> Result<Self, String> {
+    pub fn compile(
+        value: &Value,
+        names: Names<'_>,
+        read: impl Fn(&str, Names<'_>) -> Result<Self, String> + Copy,
+    ) -> Result<Self, String> {
         match value {
             Value::String(text) => read(text, names),
             Value::Array(items) => {
@@ -78,6 +85,11 @@ impl Template {
             return Program::compile(body, names).map(Self::Expression);
         }
         Self::of_parts(text, split(text, &|_| true)?, names)
+    }
+
+    /// As [`Self::compile_text`], for a text at `place`. `None` if it has no value to encode.
+    pub(crate) fn compile_placed(text: &str, names: Names<'_>, place: Place) -> Result<Option<Self>, String> {
+        Ok(Composition::of_text(text, names, place)?.map(|composition| Self::Placed(composition, place)))
     }
 
     /// Compiles a string that is evaluated as a whole if possible. A string with `${ }` is compiled as in strict mode.
@@ -142,6 +154,7 @@ impl Template {
                     Piece::Literal(_) => None,
                 })
                 .collect(),
+            Self::Placed(composition, _) => composition.programs().collect(),
             Self::Literal(_) | Self::Loose(..) | Self::Array(_) | Self::Object(_) => Vec::new(),
         }
     }
@@ -157,7 +170,7 @@ impl Template {
             Self::Loose(program, _) => program.takes_large_data,
             Self::Array(items) => items.iter().any(Self::takes_large_data),
             Self::Object(members) => members.iter().any(|(_, value)| value.takes_large_data()),
-            Self::Literal(_) | Self::Expression(_) | Self::Text(_) => {
+            Self::Literal(_) | Self::Expression(_) | Self::Text(_) | Self::Placed(..) => {
                 self.programs().into_iter().any(|program| program.takes_large_data)
             }
         }
@@ -166,6 +179,14 @@ impl Template {
     /// Evaluates on `input`.
     pub fn evaluate(&self, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
         self.within_limits(self.fill_in("", input, scope)?)
+    }
+
+    /// Evaluates on `input`, for a place with this `demand`.
+    pub fn evaluate_for(&self, demand: Demand, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
+        match self {
+            Self::Expression(program) => self.within_limits(give_or_explain(program, demand, "", input, scope)?),
+            _ => self.evaluate(input, scope),
+        }
     }
 
     /// Evaluates on `input`. Also tells whether it is a text in which an expression gave `null`, as a mistyped name does.
@@ -190,9 +211,10 @@ impl Template {
     fn fill_in(&self, field: &str, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
         match self {
             Self::Literal(value) => Ok(value.clone()),
-            Self::Expression(program) => give_or_explain(program, field, input, scope),
+            Self::Expression(program) => give_or_explain(program, Demand::Any, field, input, scope),
             Self::Loose(program, text) => Ok(give(program, input, scope).unwrap_or_else(|_| text.clone())),
             Self::Text(pieces) => join(pieces, field, input, scope).map(|(text, _)| text),
+            Self::Placed(composition, place) => composition.evaluate_at(*place, input, scope),
             Self::Array(items) => {
                 let items =
                     items.iter().map(|item| item.fill_in(field, input, scope)).collect::<Result<Vec<_>, _>>()?;
@@ -217,7 +239,7 @@ fn join(pieces: &[Piece], field: &str, input: &Val, scope: &Scope<'_>) -> Result
         match piece {
             Piece::Literal(literal) => text.push_str(literal),
             Piece::Expression(program) => {
-                let value = give_or_explain(program, field, input, scope)?;
+                let value = give_or_explain(program, Demand::Text, field, input, scope)?;
                 has_null |= matches!(value, Val::Null);
                 text.push_str(&to_text(&value));
             }
@@ -229,16 +251,27 @@ fn join(pieces: &[Piece], field: &str, input: &Val, scope: &Scope<'_>) -> Result
 
 /// The output of an expression, or the placeholder of a secret. No expression can compute with a secret.
 pub(super) fn give(program: &Program, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
+    give_for(Demand::Any, program, input, scope)
+}
+
+/// As [`give`], for a place with this `demand`.
+pub(super) fn give_for(demand: Demand, program: &Program, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
     match program.secret() {
         Some(keys) => (scope.secret)(keys),
-        None => program.evaluate(input, scope.variable, scope.now_ms),
+        None => program.evaluate_for(demand, input, scope.variable, scope.now_ms),
     }
 }
 
 /// As [`give`]. An error about `null` names the paths with that value, and the `field`. A job can catch and send its errors,
 /// so those of earlier interpreter versions stay as they are.
-fn give_or_explain(program: &Program, field: &str, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
-    give(program, input, scope).map_err(|mut message| {
+fn give_or_explain(
+    program: &Program,
+    demand: Demand,
+    field: &str,
+    input: &Val,
+    scope: &Scope<'_>,
+) -> Result<Val, String> {
+    give_for(demand, program, input, scope).map_err(|mut message| {
         if !program.is_exact || !message.starts_with("cannot ") || !message.contains("null") {
             return message;
         }

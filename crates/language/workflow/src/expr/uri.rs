@@ -4,17 +4,19 @@
 //!
 //! With [`Semantics::checked_addresses`], a value in a template or in a text with `${ }` must not lead to another resource.
 //! With [`Semantics::checked_joined_addresses`], this also holds for a value that an expression joins to a literal text.
+//! Later jobs encode each value for its [`place`](super::place).
 
 mod inserted;
-pub(crate) mod joined;
+mod joined;
 
 use fleet_semantics::Semantics;
 
-use self::inserted::Address;
+pub(super) use self::inserted::Address;
 use self::joined::Joined;
-use super::template::{Piece, Template, give, to_text};
+use super::place::{Composition, Place};
+use super::template::{self, Part, Piece, Template, give, to_text};
 use super::val::Val;
-use super::{Names, Scope, expression_body};
+use super::{Demand, Names, Scope, ValueRules, expression_body};
 
 /// A compiled URI template.
 #[derive(Debug)]
@@ -28,19 +30,24 @@ pub enum UriTemplate {
 }
 
 /// A part of a URI template.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug)]
 pub enum UriPart {
     /// Literal text.
     Literal(String),
     /// A property of the input.
     Variable(String),
+    /// The same with strict evaluation. The expression reads it.
+    Required(String, Template),
 }
 
 impl UriTemplate {
     /// Compiles a template, or text that contains `${ }`.
     pub fn compile<'a>(text: &str, names: impl Into<Names<'a>>) -> Result<Self, String> {
+        let names = names.into();
+        if let Some(placed) = Self::compile_placed(text, names)? {
+            return Ok(Self::Evaluated(placed));
+        }
         if expression_body(text).is_some() || text.contains("${") {
-            let names = names.into();
             let template = Template::compile_text(text, names)?;
             let checks_joined = Semantics::of(names.interpreter).checked_joined_addresses;
             return Ok(match expression_body(text).filter(|_| checks_joined).and_then(Joined::split) {
@@ -61,13 +68,39 @@ impl UriTemplate {
             if !literal.is_empty() {
                 parts.push(UriPart::Literal(literal.to_owned()));
             }
-            parts.push(UriPart::Variable(name.to_owned()));
+            parts.push(match names.rules {
+                ValueRules::Strict => UriPart::Required(
+                    name.to_owned(),
+                    Template::compile_expression(&super::member_path("", name), names)?,
+                ),
+                _ => UriPart::Variable(name.to_owned()),
+            });
             rest = &tail[end + 1..];
         }
         if !rest.is_empty() {
             parts.push(UriPart::Literal(rest.to_owned()));
         }
         Ok(Self::Parts(parts))
+    }
+
+    /// The template that encodes the values of `text`, if it needs one.
+    fn compile_placed(text: &str, names: Names<'_>) -> Result<Option<Template>, String> {
+        let has_expressions = text.contains("${");
+        if names.rules < ValueRules::Encoded || !has_expressions || expression_body(text).is_some() {
+            return Template::compile_placed(text, names, Place::Address);
+        }
+
+        let mut pieces = Vec::new();
+        for part in template::split(text, &|_| true)? {
+            match part {
+                Part::Literal(literal) => pieces.extend(with_variables(literal)),
+                Part::Expression(body) => pieces.push((body.to_owned(), true)),
+            }
+        }
+        let parts =
+            pieces.iter().map(|(text, is_value)| if *is_value { Part::Expression(text) } else { Part::Literal(text) });
+        let composition = Composition::of_parts(&parts.collect::<Vec<_>>(), names, Some(Place::Address))?;
+        Ok(composition.map(|composition| Template::Placed(composition, Place::Address)))
     }
 
     /// The URI for this input, in a job that is pinned to the version `interpreter`.
@@ -102,7 +135,10 @@ impl UriTemplate {
                 for part in parts {
                     match part {
                         UriPart::Literal(literal) => address.add_literal(literal),
-                        UriPart::Variable(name) => {
+                        UriPart::Variable(name) | UriPart::Required(name, _) => {
+                            if let UriPart::Required(_, member) = part {
+                                member.evaluate_for(Demand::Text, input, scope)?;
+                            }
                             let mut encoded = String::new();
                             encode(&scalar(name, input)?, &mut encoded);
                             address.add_value(format!("`{{{name}}}`"), &encoded, false);
@@ -119,10 +155,28 @@ impl UriTemplate {
 }
 
 fn evaluated(template: &Template, input: &Val, scope: &Scope<'_>) -> Result<String, String> {
-    match template.evaluate(input, scope)? {
+    match template.evaluate_for(Demand::Text, input, scope)? {
         Val::Str(uri) => Ok(uri.to_string()),
         other => Err(format!("an endpoint must be text, not {}", other.kind())),
     }
+}
+
+/// The pieces of a `literal`, and whether each is the expression for a variable such as `{id}`.
+fn with_variables(mut literal: &str) -> Vec<(String, bool)> {
+    let mut pieces = Vec::new();
+    while let Some((before, rest)) = literal.split_once('{') {
+        let Some((name, after)) = rest.split_once('}').filter(|(name, _)| is_variable(name)) else {
+            pieces.push((format!("{before}{{"), false));
+            literal = rest;
+            continue;
+        };
+        let member = super::member_path("", name);
+        pieces.push((before.to_owned(), false));
+        pieces.push((format!("{member} | @uri"), true));
+        literal = after;
+    }
+    pieces.push((literal.to_owned(), false));
+    pieces
 }
 
 fn is_variable(name: &str) -> bool {

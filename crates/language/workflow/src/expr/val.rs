@@ -248,6 +248,24 @@ impl Val {
         self == other && meter::reached().is_none()
     }
 
+    /// Whether both values are equal, at any size. Only for use outside of evaluations, because it counts no steps.
+    pub fn is_equal(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::Arr(one), Self::Arr(other)) => {
+                let have_equal_items = || one.items.iter().zip(&other.items).all(|(one, other)| one.is_equal(other));
+                Arc::ptr_eq(one, other) || one.items.len() == other.items.len() && have_equal_items()
+            }
+            (Self::Obj(one), Self::Obj(members)) => {
+                let is_in_other =
+                    |(key, value): (&Arc<str>, &Self)| other.get(key).is_some_and(|other| value.is_equal(other));
+                Arc::ptr_eq(one, members)
+                    || one.members.len() == members.members.len() && one.members.iter().all(is_in_other)
+            }
+            (Self::Arr(_) | Self::Obj(_), _) | (_, Self::Arr(_) | Self::Obj(_)) => false,
+            _ => self.is_same(other),
+        }
+    }
+
     /// The member of an object; `None` for any other value.
     pub fn get(&self, key: &str) -> Option<&Self> {
         match self {

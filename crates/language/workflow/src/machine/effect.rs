@@ -297,6 +297,9 @@ pub enum Program {
     Shell {
         /// The command line.
         command: String,
+        /// Whether it runs with `-e`, `-u` and `pipefail`.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_strict: bool,
     },
     /// A command for a shell of Windows.
     WindowsShell {

@@ -211,7 +211,7 @@ impl Machine {
         let task = &workflow.tasks[task];
         let raw_input = self.activation(id)?.raw_input.clone();
         if let Some(condition) = &task.condition {
-            match self.evaluate_on(id, condition, &raw_input) {
+            match self.decision(id, condition, &raw_input) {
                 Ok(value) if !value.is_truthy() => {
                     let skip = Skip { number: id, reason: self.reason_to_skip(id, condition, &raw_input, &value) };
                     self.report(id, |report| report.skip(&skip));
@@ -316,6 +316,7 @@ impl Machine {
         };
         self.check_fit("context", export_shape, context.as_ref().unwrap_or(&self.state.context))?;
         if let Some(context) = context {
+            let context = self.export_in_lanes(id, context)?;
             self.export(id, context);
         }
         Ok(output)

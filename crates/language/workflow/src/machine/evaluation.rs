@@ -3,13 +3,15 @@
 use std::sync::Arc;
 
 use super::event::{ErrorObject, ErrorResponse};
-use super::plan::{Delay, Shape};
+use super::plan::{Delay, Shape, ShellText};
 use super::state::{Activation, ActivationId, Running, TrialPhase, WORKFLOW};
 use super::tasks::Kind;
 use super::{Machine, fault, variables};
 use crate::dsl::duration::Length;
+use crate::expr::place::shell::Command;
+use crate::expr::template::to_text;
 use crate::expr::uri::UriTemplate;
-use crate::expr::{Scope, Template, Val};
+use crate::expr::{DATA_SOURCE, Demand, Scope, Template, Val, ValueRules};
 
 impl Machine {
     /// Calls `work` with the variables of a task, or of the workflow.
@@ -30,7 +32,8 @@ impl Machine {
             return value;
         }
         match name {
-            "context" => self.state.context.clone(),
+            "context" => self.context_of(id).clone(),
+            DATA_SOURCE => activation.and_then(|activation| self.source_of(&activation.input)).unwrap_or_default(),
             "input" => activation.map(|activation| activation.input.clone()).unwrap_or_default(),
             "output" => output.cloned().unwrap_or_default(),
             "task" => activation.map(|activation| self.describe_task(activation)).unwrap_or_default(),
@@ -43,6 +46,21 @@ impl Machine {
             // `$authorization`, which is not supported. Secrets are never available as values.
             _ => Val::Null,
         }
+    }
+
+    /// The name of the latest task that has replaced its input with `data`, as far as the reports tell.
+    fn source_of(&self, data: &Val) -> Option<Val> {
+        let is_data = |value: &Option<Val>| value.as_ref().is_some_and(|value| value.is_equal(data));
+        let reports = self.state.reports.iter().zip(&self.workflow.tasks);
+        let sources = reports.filter(|(report, _)| is_data(&report.output) && !is_data(&report.input));
+        // An inner task comes before the one around it.
+        let (_, task) = sources.min_by_key(|(report, _)| std::cmp::Reverse(report.ended_ms))?;
+        Some(Val::text(task.name.as_str()))
+    }
+
+    /// Whether mistakes in expressions and commands fail the job.
+    pub(super) fn is_strict(&self) -> bool {
+        self.workflow.workflow().value_rules() == ValueRules::Strict
     }
 
     /// A variable defined by the task or an enclosing task; the innermost one wins. Functions and extensions cannot see
@@ -144,6 +162,50 @@ impl Machine {
     /// Evaluates a template in a task's body with the transformed input.
     pub(super) fn evaluate_body(&self, id: ActivationId, template: &Template) -> Result<Val, ErrorObject> {
         self.evaluate_on(id, template, self.input_of(id)?)
+    }
+
+    /// As [`Self::evaluate_body`], for a place with this `demand`.
+    pub(super) fn evaluate_for(
+        &self,
+        demand: Demand,
+        id: ActivationId,
+        template: &Template,
+    ) -> Result<Val, ErrorObject> {
+        let input = self.input_of(id)?;
+        self.with_scope(Some(id), None, |scope| template.evaluate_for(demand, input, scope)).map_err(fault::expression)
+    }
+
+    /// As [`Self::evaluate_body`], for a value that becomes text.
+    pub(super) fn evaluate_text(&self, id: ActivationId, template: &Template) -> Result<String, ErrorObject> {
+        self.evaluate_for(Demand::Text, id, template).map(|value| to_text(&value))
+    }
+
+    /// Evaluates a command in a task's body.
+    pub(super) fn evaluate_command(&self, id: ActivationId, command: &ShellText) -> Result<Command, ErrorObject> {
+        let composition = match command {
+            ShellText::Whole(text) => {
+                return Ok(Command { text: self.evaluate_text(id, text)?, variables: Vec::new() });
+            }
+            ShellText::Composed(composition) => composition,
+        };
+        let input = self.input_of(id)?;
+        self.with_scope(Some(id), None, |scope| composition.evaluate_command(input, scope)).map_err(fault::expression)
+    }
+
+    /// Whether a `condition` of a task holds for its transformed input.
+    pub(super) fn is_met(&self, id: ActivationId, condition: &Template) -> Result<bool, ErrorObject> {
+        self.is_met_for(id, condition, self.input_of(id)?)
+    }
+
+    /// Whether a `condition` of a task holds for `data`.
+    pub(super) fn is_met_for(&self, id: ActivationId, condition: &Template, data: &Val) -> Result<bool, ErrorObject> {
+        self.decision(id, condition, data).map(|value| value.is_truthy())
+    }
+
+    /// The value of such a condition.
+    pub(super) fn decision(&self, id: ActivationId, condition: &Template, data: &Val) -> Result<Val, ErrorObject> {
+        let value = self.with_scope(Some(id), None, |scope| condition.evaluate_for(Demand::Condition, data, scope));
+        value.map_err(fault::expression)
     }
 
     /// The value of `.` in the body of a task, or before the first task.

@@ -3,19 +3,21 @@
 //!
 //! The DSL leaves some details open; `docs/reference/language.md` documents them. A text is a regular expression if it contains a
 //! character that only regular expressions use, and it also matches events with exactly this text. An expression
-//! receives the attribute as `.` and returns true, false or the expected value. If it fails, the event does not match.
+//! receives the attribute as `.` and returns true, false or the expected value. If it fails, so does the
+//! task. Without strict evaluation, the event then does not match.
 
 use std::collections::BTreeMap;
 
 use regex::{Regex, RegexBuilder};
 
-use super::Machine;
+use super::event::ErrorObject;
 use super::plan::{Builder, optional};
 use super::state::ActivationId;
 use super::variables::Stage;
+use super::{Machine, fault};
 use crate::dsl::event::{Correlation as CorrelationDefinition, EventFilter};
 use crate::expr::template::to_text;
-use crate::expr::{Template, Val};
+use crate::expr::{Demand, Scope, Template, Val};
 
 /// A text with one of these characters is a regular expression. The dot is not included, because nearly every event
 /// type contains one.
@@ -115,44 +117,76 @@ impl Filter {
 
 impl Machine {
     /// Matches `event` against a filter and returns the updated correlation keys; `None` if it does not match.
-    pub(super) fn fits(&self, id: ActivationId, filter: &Filter, event: &Val, keys: &Keys) -> Option<Keys> {
-        let has_member = |(name, wanted): &(String, Wanted)| self.is_wanted(id, wanted, event.get(name));
-        if !filter.members.iter().all(has_member) {
-            return None;
+    pub(super) fn fits(
+        &self,
+        id: ActivationId,
+        filter: &Filter,
+        event: &Val,
+        keys: &Keys,
+    ) -> Result<Option<Keys>, ErrorObject> {
+        let is_literal = |wanted: &Wanted| matches!(wanted, Wanted::Text(..) | Wanted::Value(Template::Literal(_)));
+        let mut members: Vec<&(String, Wanted)> = filter.members.iter().collect();
+        if self.is_strict() {
+            // No expression may fail for an event that a literal excludes.
+            members.sort_by_key(|(_, wanted)| !is_literal(wanted));
         }
-        let mut keys = keys.clone();
+        let found = self.has_members(id, &members, event).and_then(|has_all| match has_all {
+            true => self.correlated(id, filter, event, keys.clone()),
+            false => Ok(None),
+        });
+        if self.is_strict() { found } else { Ok(found.unwrap_or(None)) }
+    }
+
+    fn has_members(&self, id: ActivationId, members: &[&(String, Wanted)], event: &Val) -> Result<bool, ErrorObject> {
+        for (name, wanted) in members {
+            if !self.is_wanted(id, wanted, event.get(name))? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    fn correlated(
+        &self,
+        id: ActivationId,
+        filter: &Filter,
+        event: &Val,
+        mut keys: Keys,
+    ) -> Result<Option<Keys>, ErrorObject> {
         for correlation in &filter.correlations {
-            let found = self.evaluate_on(id, &correlation.from, event).ok().filter(|found| *found != Val::Null)?;
-            let found = to_text(&found);
+            let found = match self.evaluate_on(id, &correlation.from, event)? {
+                Val::Null => return Ok(None),
+                found => to_text(&found),
+            };
             let expected = match (&correlation.expect, keys.get(&correlation.key)) {
-                (Some(expect), _) => Some(to_text(&self.evaluate_body(id, expect).ok()?)),
+                (Some(expect), _) => Some(self.evaluate_text(id, expect)?),
                 (None, known) => known.cloned(),
             };
             if expected.is_some_and(|expected| expected != found) {
-                return None;
+                return Ok(None);
             }
             keys.insert(correlation.key.clone(), found);
         }
-        Some(keys)
+        Ok(Some(keys))
     }
 
-    fn is_wanted(&self, id: ActivationId, wanted: &Wanted, found: Option<&Val>) -> bool {
-        match (wanted, found) {
+    fn is_wanted(&self, id: ActivationId, wanted: &Wanted, found: Option<&Val>) -> Result<bool, ErrorObject> {
+        Ok(match (wanted, found) {
             (Wanted::Text(text, pattern), Some(Val::Str(found))) => {
                 **found == **text || pattern.as_ref().is_some_and(|pattern| pattern.is_match(found))
             }
-            (Wanted::Text(..), _) => false,
+            (Wanted::Text(..), _) | (Wanted::Value(Template::Literal(_)), None) => false,
             (Wanted::Value(Template::Literal(value)), Some(found)) => has_all(found, value),
-            (Wanted::Value(Template::Literal(_)), None) => false,
             (Wanted::Value(template), found) => {
                 let found = found.cloned().unwrap_or_default();
-                match self.evaluate_on(id, template, &found) {
-                    Ok(Val::Bool(fits)) => fits,
-                    Ok(value) => has_all(&found, &value),
-                    Err(_) => false,
+                // A missing member would match every event that lacks this attribute.
+                let evaluate = |scope: &Scope<'_>| template.evaluate_for(Demand::Expected, &found, scope);
+                match self.with_scope(Some(id), None, evaluate).map_err(fault::expression)? {
+                    Val::Bool(fits) => fits,
+                    value => has_all(&found, &value),
                 }
             }
-        }
+        })
     }
 }
 

@@ -28,8 +28,9 @@ use crate::dsl::duration::{Duration, Length};
 use crate::dsl::resource::{Endpoint as EndpointDefinition, ExternalResource, SchemaContent, SchemaDefinition};
 use crate::dsl::task::{Task as Definition, TaskKind, TaskList, Then, Timeout};
 use crate::dsl::{EvaluateMode, Workflow, collect_task};
-use crate::expr::template::ReadText;
-use crate::expr::{Names, Template, Val};
+use crate::expr::place::{Composition, Place};
+use crate::expr::template::{ReadText, split_command, split_script};
+use crate::expr::{Names, Template, Val, ValueRules};
 use crate::hosts::NamedHosts;
 use crate::problem::Problem;
 use crate::validate::needs_of;
@@ -132,6 +133,14 @@ pub(super) enum Form {
     Document(Template),
     /// In another file, by its index among these schemas.
     Outside(usize),
+}
+
+/// A command for `sh`.
+#[derive(Debug)]
+pub(super) enum ShellText {
+    /// A literal, one value, or a text into which an earlier job pastes its values.
+    Whole(Template),
+    Composed(Composition),
 }
 
 /// A duration, fixed or to be evaluated.
@@ -303,6 +312,7 @@ pub(super) struct Builder<'a> {
     called: Vec<(BlockId, &'a Definition)>,
     /// Which strings are expressions.
     mode: EvaluateMode,
+    rules: ValueRules,
     /// The schemas in other files, without duplicates.
     schemas: Vec<(&'a EndpointDefinition, Endpoint)>,
 }
@@ -310,7 +320,21 @@ pub(super) struct Builder<'a> {
 impl<'a> Builder<'a> {
     fn new(workflow: &'a Workflow) -> Self {
         let (tasks, blocks, errors, locals, functions, called, schemas) = Default::default();
-        Self { workflow, tasks, blocks, errors, locals, functions, called, schemas, mode: workflow.evaluate.mode }
+        // The expressions in the steps of code are Fleet's own.
+        let rules =
+            workflow.value_rules().min(if workflow.has_code() { ValueRules::Encoded } else { ValueRules::Strict });
+        Self {
+            workflow,
+            tasks,
+            blocks,
+            errors,
+            locals,
+            functions,
+            called,
+            schemas,
+            mode: workflow.evaluate.mode,
+            rules,
+        }
     }
 
     /// Compiles the tasks of a scope.
@@ -435,7 +459,7 @@ impl<'a> Builder<'a> {
         compile: impl FnOnce(Names<'_>) -> Result<T, String>,
     ) -> Option<T> {
         let variables = variables::names(stage, &self.locals);
-        match compile(Names { variables: &variables, interpreter: self.workflow.interpreter }) {
+        match compile(Names { variables: &variables, interpreter: self.workflow.interpreter, rules: self.rules }) {
             Ok(compiled) => Some(compiled),
             Err(message) => {
                 self.error(pointer, message);
@@ -464,13 +488,32 @@ impl<'a> Builder<'a> {
     }
 
     /// Compiles a shell command that may contain `${ }`.
-    pub(super) fn command(&mut self, pointer: &str, text: &str) -> Option<Template> {
-        self.with_variables(Stage::TaskBody, pointer, |names| Template::compile_command(text, names))
+    pub(super) fn command(&mut self, pointer: &str, text: &str) -> Option<ShellText> {
+        self.with_variables(Stage::TaskBody, pointer, |names| {
+            match Composition::of_parts(&split_command(text, names)?, names, None)? {
+                Some(composition) => Ok(ShellText::Composed(composition)),
+                None => Template::compile_command(text, names).map(ShellText::Whole),
+            }
+        })
     }
 
     /// Compiles a script that may contain `${ }`.
     pub(super) fn script(&mut self, pointer: &str, text: &str) -> Option<Template> {
-        self.with_variables(Stage::TaskBody, pointer, |names| Template::compile_script(text, names))
+        self.with_variables(Stage::TaskBody, pointer, |names| {
+            match Composition::of_parts(&split_script(text, names)?, names, Some(Place::Code))? {
+                Some(composition) => Ok(Template::Placed(composition, Place::Code)),
+                None => Template::compile_script(text, names),
+            }
+        })
+    }
+
+    /// As [`Self::value`], for a value whose texts stand at `place`.
+    pub(super) fn placed(&mut self, pointer: &str, value: &serde_json::Value, place: Place) -> Option<Template> {
+        let read = self.read_text();
+        let read_placed = |text: &str, names: Names<'_>| {
+            Template::compile_placed(text, names, place)?.map_or_else(|| read(text, names), Ok)
+        };
+        self.with_variables(Stage::TaskBody, pointer, |names| Template::compile(value, names, read_placed))
     }
 
     /// Compiles a value in the body of a task that may contain `${ }`.

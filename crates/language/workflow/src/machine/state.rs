@@ -121,7 +121,7 @@ impl State {
             let Activation { raw_input, input, raw_output, running, .. } = &mut **activation;
             values.extend([raw_input, input, raw_output]);
             match running {
-                Running::For(each) => values.push(&mut each.items),
+                Running::For(each) => values.extend([&mut each.items].into_iter().chain(&mut each.context)),
                 Running::Parallel(all) => values.extend([&mut all.items].into_iter().chain(&mut all.outputs)),
                 Running::Fork(branches) => values.extend(&mut branches.outputs),
                 Running::Listen(listening) => values.extend([&mut listening.items, &mut listening.outputs]),
@@ -259,6 +259,9 @@ pub(super) struct Loop {
     /// Whether it is an iteration of a collecting loop in which no task has produced a result yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) lacks_result: bool,
+    /// The `$context` of an iteration that has exported, while others run beside it.
+    #[serde(default, skip_serializing_if = "Option::is_none", with = "optional")]
+    pub(super) context: Option<Val>,
 }
 
 /// A parallel loop. Its children are the running iterations.

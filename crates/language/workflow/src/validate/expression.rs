@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::dsl::reader::{Component, Form, FoundExpression, Reader, Reference};
-use crate::expr::template::{Part, kept, split, split_command, split_script};
-use crate::expr::uri::joined;
-use crate::expr::{Names, Program, Template, advice, expression_body, syntax};
+use crate::expr::template::{Part, kept, split, split_command};
+use crate::expr::{Names, Program, Template, advice, syntax};
 use crate::machine::variables::{self, Stage};
 use crate::problem::Severity;
 
@@ -22,14 +21,10 @@ struct CheckedExpression {
 
 /// Ends of the pointers of conditions for errors.
 const ERROR_CONDITIONS: [&str; 4] = ["/catch/when", "/catch/exceptWhen", "/retry/when", "/retry/exceptWhen"];
-/// Ends of the pointers of addresses.
-const ADDRESSES: [&str; 2] = ["/endpoint", "/endpoint/uri"];
 /// The members of an error.
 const ERROR_MEMBERS: [&str; 5] = ["type", "status", "title", "detail", "instance"];
 /// How to write an expression in a shell command.
 const COMMAND_HINT: &str = "an expression has a space after the brace: `${ .name }`";
-/// How to write an expression in a script.
-const SCRIPT_HINT: &str = "an expression begins with a dot or a variable: `${ .name }`";
 /// The name of the variable with the error, if `catch.as` is absent.
 const ERROR_VARIABLE: &str = "error";
 
@@ -87,14 +82,6 @@ pub(super) fn advise(expressions: &[FoundExpression], reader: &mut Reader) {
     for found in expressions {
         let mut notes: Vec<_> = bodies(found).into_iter().flat_map(advice::about).collect();
         notes.dedup();
-
-        let is_address = ADDRESSES.iter().any(|end| found.pointer.ends_with(end));
-        if is_address && expression_body(&found.text).is_some_and(joined::is_unchecked) {
-            let message = "the values in this address are not checked, so a missing one may select another resource; \
-                           write each in its own `${ }`, as in `${ .base }/orders/${ .id }`";
-            notes.push((Severity::Warning, message.to_owned()));
-        }
-
         for (severity, message) in notes {
             reader.note(found.pointer.clone(), found.position, severity, message);
         }
@@ -117,7 +104,7 @@ fn check_expression(found: &FoundExpression, all_locals: &BTreeSet<String>) -> C
         Form::Script => Template::compile_script(text, names),
     };
     let notes = match found.form {
-        Form::Command | Form::Script if compiled.is_ok() => notes_on_code(found.form, text, names),
+        Form::Command if compiled.is_ok() => notes_on_command(text, names),
         _ => Vec::new(),
     };
     let secrets = if mentions(text, "secrets") { secrets_of(text, names) } else { SecretUse::Absent };
@@ -141,21 +128,18 @@ fn hyphen_hint(found: &FoundExpression) -> String {
     path.map(|path| format!("; for a name with a hyphen, write `{path}`")).unwrap_or_default()
 }
 
-/// Explains every `${…}` in a command or script that is no expression.
-fn notes_on_code(form: Form, text: &str, names: Names<'_>) -> Vec<(Severity, String)> {
-    let is_command = form == Form::Command;
-    let parts = if is_command { split_command(text, names) } else { split_script(text, names) };
+/// Explains every `${…}` in a command that is no expression.
+fn notes_on_command(text: &str, names: Names<'_>) -> Vec<(Severity, String)> {
     let explain = |kept: &str| {
         let body = kept.strip_prefix("${").and_then(|rest| rest.strip_suffix('}')).unwrap_or_default();
         match Program::compile(body.trim(), names) {
-            Err(why) if is_command && body.starts_with(char::is_whitespace) => {
+            Err(why) if body.starts_with(char::is_whitespace) => {
                 (Severity::Warning, format!("the shell receives `{kept}`, which is no expression: {why}"))
             }
-            _ if is_command => (Severity::Note, format!("the shell receives `{kept}`; {COMMAND_HINT}")),
-            _ => (Severity::Note, format!("the script receives `{kept}`; {SCRIPT_HINT}")),
+            _ => (Severity::Note, format!("the shell receives `{kept}`; {COMMAND_HINT}")),
         }
     };
-    kept(&parts.unwrap_or_default()).into_iter().map(explain).collect()
+    kept(&split_command(text, names).unwrap_or_default()).into_iter().map(explain).collect()
 }
 
 /// Warns about a condition for errors that reads a member of the error from the input of the `try`.

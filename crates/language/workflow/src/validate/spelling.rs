@@ -1,14 +1,15 @@
-//! Warns about texts that are valid but look like the expressions of other languages: `{{ name }}`, `$item.name` or
-//! `.name` without `${ }`, and `=` in a condition.
+//! Refuses texts that look like the expressions of other languages: `{{ name }}`, `$item.name` or
+//! `.name` without `${ }`, and `=` in a condition. Each could be meant either way, so the author must say which.
 
 use std::collections::BTreeSet;
+
+use serde_json::Value;
 
 use crate::dsl::reader::{Form, FoundExpression, Reader};
 use crate::dsl::{EvaluateMode, Workflow};
 use crate::expr::syntax;
 use crate::expr::template::{Part, split};
 use crate::machine::variables::{self, Stage};
-use crate::problem::Severity;
 use crate::source::{Content, Node, pointer_push};
 
 /// Ends of the pointers of conditions.
@@ -39,7 +40,7 @@ pub(super) fn check(root: &Node, workflow: &Workflow, expressions: &[FoundExpres
     for found in bare.clone().filter(|found| CONDITIONS.iter().any(|end| found.pointer.ends_with(end))) {
         if found.text.contains('=') && syntax::is_assignment(&found.text) {
             let message = "`=` assigns a value; write `==` to compare".to_owned();
-            reader.note(found.pointer.clone(), found.position, Severity::Warning, message);
+            reader.refuse(found.pointer.clone(), found.position, message);
         }
     }
     let locals: Vec<String> = reader.all_locals.iter().cloned().collect();
@@ -86,7 +87,7 @@ impl Texts<'_> {
             }
             Content::Text(text) if !self.expressions.contains(pointer.as_str()) => {
                 if let Some(message) = self.mistake(text, pointer.contains("/run/") && !is_data, is_data) {
-                    reader.note(pointer.clone(), node.position, Severity::Warning, message);
+                    reader.refuse(pointer.clone(), node.position, message);
                 }
             }
             _ => {}
@@ -100,7 +101,10 @@ impl Texts<'_> {
             None => is_data && text.len() > 1 && !FILE_ENDINGS.contains(&text) && syntax::is_path(text),
         };
         if is_path && self.is_strict && !is_for_process {
-            return Some(format!("`{text}` is plain text here; write `${{ {text} }}` for its value"));
+            return Some(format!(
+                "`{text}` is plain text here; write `${{ {text} }}` for its value, or `${{ {} }}` for this text",
+                Value::from(text)
+            ));
         }
         let parts = split(text, &|_| true).ok().filter(|_| text.contains("{{"))?;
         let literals = parts.iter().filter_map(|part| if let Part::Literal(text) = part { Some(*text) } else { None });
@@ -112,7 +116,9 @@ impl Texts<'_> {
             _ if self.is_variable(path) => "$",
             _ => ".",
         };
-        Some(format!("`{{{{{written}}}}}` is plain text; write an expression such as `${{ {sign}{path} }}`"))
+        Some(format!(
+            "`{{{{{written}}}}}` is plain text; write an expression such as `${{ {sign}{path} }}`, or `${{ \"{{{{\" }}` for two braces"
+        ))
     }
 
     /// Whether `path` begins with the name of a variable.

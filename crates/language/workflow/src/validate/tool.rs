@@ -16,7 +16,6 @@ use crate::dsl::reader::Reader;
 use crate::dsl::task::TaskKind;
 use crate::dsl::tools::{STANDARD_SERVERS, StandardTool, standard};
 use crate::dsl::{EvaluateMode, Workflow};
-use crate::expr::markup;
 use crate::problem::Severity;
 use crate::source::{Content, Member, Node, Position, pointer_join};
 
@@ -68,16 +67,9 @@ pub(super) fn check(root: &Node, spellings: &Spellings, workflow: &Workflow, rea
                 reader.note(pointer, argument.position, Severity::Warning, message);
             } else if TEXT_ARGUMENTS.contains(&argument.key.as_str()) {
                 check_spellings(&argument.value, pointer, spellings, reader);
-            } else if argument.key == "html" && mixes_markup_with_data(&argument.value) {
-                reader.note(pointer, argument.position, Severity::Warning, markup::RAW_DATA_WARNING.to_owned());
             }
         }
     }
-}
-
-/// A value without any tag around it is usually a page that an earlier task has built.
-fn mixes_markup_with_data(html: &Node) -> bool {
-    matches!(&html.content, Content::Text(text) if text.contains('<') && markup::has_raw_data(text))
 }
 
 /// Warns about the numbers in `node` that a tool would write otherwise than the author has.

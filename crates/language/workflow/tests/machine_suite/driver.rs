@@ -315,7 +315,7 @@ pub(crate) fn web(effect: &Effect, path: &str) -> Outcome {
                 .map_or_else(Outcome::Err, |(part, _)| Outcome::Ok(part))
         }
         Effect::Process(request) => match &request.program {
-            Program::Shell { command } => {
+            Program::Shell { command, .. } => {
                 Outcome::Ok(json!(format!("{command} {}", request.arguments.public().join(" "))))
             }
             Program::WindowsShell { shell, command, .. } => Outcome::Ok(json!([shell, command])),

@@ -173,7 +173,7 @@ impl World {
         }
         let mut script_file = None;
         let mut command = match &request.program {
-            Program::Shell { command } => {
+            Program::Shell { command, .. } => {
                 let mut shell = Command::new("/bin/sh");
                 shell.args(["-c", command, "sh"]);
                 shell

@@ -405,7 +405,7 @@ fn processes_are_fully_evaluated() {
     let Command::Start { effect: Effect::Process(request), .. } = &done.commands[0] else {
         panic!("{:?}", done.commands)
     };
-    assert_eq!(request.program, Program::Shell { command: "echo $HOME 1 $1".to_owned() });
+    assert_eq!(request.program, Program::Shell { command: "echo $HOME 1 $1".to_owned(), is_strict: false });
     assert_eq!(*request.arguments.public(), ["1", "x"]);
     assert_eq!(*request.environment.public(), [("A".to_owned(), "1".to_owned()), ("B".to_owned(), "2".to_owned())]);
     assert_eq!(request.stdin.public().as_deref(), Some("in 1"));

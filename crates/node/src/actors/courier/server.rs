@@ -97,7 +97,11 @@ impl CourierServer {
         let (source, robots) = self.check(from, &batch)?;
         let records_teams = read_state(jobs::site(&self.group.reader()?))?.gate >= since::GRANTS;
         batch.attach_principals(|named| {
-            let named = named.map(|named| JobPrincipal { is_of_team: named.is_of_team && records_teams, ..named });
+            let named = named.map(|named| JobPrincipal {
+                is_of_team: named.is_of_team && records_teams,
+                has_recent_author: named.has_recent_author && records_teams,
+                ..named
+            });
             self.admission.rules.principal(&source.site, named)
         })?;
         let passed = read_state(moves::peer(&self.group.reader()?, source.group))?.map(|peer| peer.passed);

@@ -53,8 +53,10 @@ impl CourierBatch {
                 std::mem::replace(&mut submission.spec.principal, Authorship::Unrecorded)
             {
                 self.definitions.push((principal_key(submission.job), Content::Inline(encode(&principal)?)));
-                self.definitions
-                    .extend(principal.is_of_team.then(|| (team_key(submission.job), Content::inline("team"))));
+                for (fact, holds) in [(OF_TEAM, principal.is_of_team), (OF_RECENT_AUTHOR, principal.has_recent_author)]
+                {
+                    self.definitions.extend(holds.then(|| (fact_key(fact, submission.job), Content::inline(fact))));
+                }
             }
         }
         Ok(())
@@ -71,9 +73,11 @@ impl CourierBatch {
                 Content::Inline(bytes) if *digest == key => Some(decode(bytes)),
                 _ => None,
             });
-            let key = team_key(submission.job);
-            let is_of_team = self.definitions.iter().any(|(digest, _)| *digest == key);
-            submission.spec.principal = judge(named.transpose()?.map(|named| JobPrincipal { is_of_team, ..named }));
+            let keys = [OF_TEAM, OF_RECENT_AUTHOR].map(|fact| fact_key(fact, submission.job));
+            let [is_of_team, has_recent_author] =
+                keys.map(|key| self.definitions.iter().any(|(digest, _)| *digest == key));
+            submission.spec.principal =
+                judge(named.transpose()?.map(|named| JobPrincipal { is_of_team, has_recent_author, ..named }));
         }
         Ok(())
     }
@@ -83,9 +87,13 @@ fn principal_key(job: JobId) -> Digest {
     Digest::of(format!("principal of job {job}").as_bytes())
 }
 
-/// The key of the entry which says that the definition of `job` is that of a team.
-fn team_key(job: JobId) -> Digest {
-    Digest::of(format!("team of job {job}").as_bytes())
+/// The facts about the author of a job's definition that have entries of their own.
+const OF_TEAM: &str = "team";
+const OF_RECENT_AUTHOR: &str = "recent author";
+
+/// The key of the entry which says that `fact` holds for `job`.
+fn fact_key(fact: &str, job: JobId) -> Digest {
+    Digest::of(format!("{fact} of job {job}").as_bytes())
 }
 
 /// A job that moves.

@@ -21,6 +21,7 @@ use fleet_store::state::{jobs, members, time};
 use fleet_store::{Evidence, since};
 
 use super::jobs::Jobs;
+use super::jobs::Particulars;
 use super::link::{self, Link};
 use super::lost_leases::LostLeases;
 use super::undelivered_journals::UndeliveredJournals;
@@ -524,18 +525,16 @@ impl RobotState {
 
     fn handle_command(&mut self, myself: &ActorRef<RobotMessage>, message: WorkCommand, now: BootInstant) {
         match message {
-            WorkCommand::Assign(assignment) => self.assigned(myself, *assignment, None, None, now),
+            WorkCommand::Assign(assignment) => self.assigned(myself, *assignment, Particulars::default(), now),
             WorkCommand::AssignFinishing { assignment, finish_within_ms } => {
-                self.assigned(myself, *assignment, Some(Duration::from_millis(finish_within_ms)), None, now);
+                self.assigned(myself, *assignment, Particulars::new(Some(finish_within_ms), None), now);
             }
             WorkCommand::AssignScheduled { assignment, finish_within_ms, scheduled_at } => {
-                self.assigned(
-                    myself,
-                    *assignment,
-                    finish_within_ms.map(Duration::from_millis),
-                    Some(scheduled_at),
-                    now,
-                );
+                self.assigned(myself, *assignment, Particulars::new(finish_within_ms, Some(scheduled_at)), now);
+            }
+            WorkCommand::AssignEarlier { assignment, finish_within_ms, scheduled_at } => {
+                let particulars = Particulars { is_earlier: true, ..Particulars::new(finish_within_ms, scheduled_at) };
+                self.assigned(myself, *assignment, particulars, now);
             }
             WorkCommand::Query { term, session, held_job } => {
                 // While a guard of the previous boot may hold a process of the job, the job is not released.
@@ -585,10 +584,10 @@ impl RobotState {
         &mut self,
         myself: &ActorRef<RobotMessage>,
         assignment: crate::robot_stream::Assignment,
-        finish_within: Option<Duration>,
-        scheduled_at: Option<Timestamp>,
+        particulars: Particulars,
         now: BootInstant,
     ) {
+        let finish_within = particulars.finish_within;
         let (held_job, digest) = (assignment.held_job, assignment.definition);
         let is_undelivered = self.undelivered.has(held_job);
         let commands =
@@ -608,7 +607,7 @@ impl RobotState {
             }
             let definition = self.definitions.get(digest).map(Arc::unwrap_or_clone);
             let is_missing = definition.is_none();
-            self.jobs.add_assignment(assignment, finish_within, scheduled_at, definition, now);
+            self.jobs.add_assignment(assignment, particulars, definition, now);
             if is_missing {
                 self.send(WorkReport::NeedDefinition { session, held_job });
             }

@@ -85,9 +85,22 @@ struct Incomplete {
     journal_len: u32,
     /// See [`AssignedJob::stored_len`].
     stored_len: Option<u32>,
-    finish_within: Option<Duration>,
-    scheduled_at: Option<Timestamp>,
+    particulars: Particulars,
     requested_at: BootInstant,
+}
+
+/// What only some assignments say. [`AssignedJob`] explains the fields.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Particulars {
+    pub(super) finish_within: Option<Duration>,
+    pub(super) scheduled_at: Option<Timestamp>,
+    pub(super) is_earlier: bool,
+}
+
+impl Particulars {
+    pub(super) fn new(finish_within_ms: Option<u64>, scheduled_at: Option<Timestamp>) -> Self {
+        Self { finish_within: finish_within_ms.map(Duration::from_millis), scheduled_at, is_earlier: false }
+    }
 }
 
 /// The jobs of a robot.
@@ -114,8 +127,7 @@ impl Jobs {
     pub(super) fn add_assignment(
         &mut self,
         assignment: Assignment,
-        finish_within: Option<Duration>,
-        scheduled_at: Option<Timestamp>,
+        particulars: Particulars,
         definition: Option<Payload>,
         now: BootInstant,
     ) {
@@ -132,8 +144,7 @@ impl Jobs {
             journal,
             journal_len,
             stored_len: None,
-            finish_within,
-            scheduled_at,
+            particulars,
             requested_at: now,
         };
         self.incomplete.insert(held_job.job, incomplete);
@@ -177,8 +188,7 @@ impl Jobs {
             interpreter,
             journal,
             stored_len,
-            finish_within,
-            scheduled_at,
+            particulars: Particulars { finish_within, scheduled_at, is_earlier },
             ..
         } = incomplete;
         Some(AssignedJob {
@@ -190,6 +200,7 @@ impl Jobs {
             stored_len,
             finish_within,
             scheduled_at,
+            is_earlier,
         })
     }
 

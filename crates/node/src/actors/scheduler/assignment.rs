@@ -91,7 +91,7 @@ impl AssignmentLoader {
             journal_len: job.journal_length,
         });
 
-        let mut messages = vec![assign_command(assignment, spec.finish_within_ms, scheduled_at)];
+        let mut messages = vec![assign_command(assignment, &spec, scheduled_at)];
         for (first, records) in pieces.more {
             messages.push(WorkCommand::Journal { session, held_job, first, records });
         }
@@ -175,13 +175,17 @@ fn missing(job: JobId) -> Error {
     Error::new(ErrorKind::Internal, format!("read job {job}: a part of it is missing"))
 }
 
-/// The simplest command that carries `assignment` with these times.
+/// The simplest command that carries the `assignment` of a job with `spec`.
 fn assign_command(
     assignment: Box<Assignment>,
-    finish_within_ms: Option<u64>,
+    spec: &fleet_store::record::JobSpec,
     scheduled_at: Option<Timestamp>,
 ) -> WorkCommand {
+    let finish_within_ms = spec.finish_within_ms;
     match (finish_within_ms, scheduled_at) {
+        _ if spec.rules().is_earlier && Semantics::of(spec.interpreter).checked_values => {
+            WorkCommand::AssignEarlier { assignment, finish_within_ms, scheduled_at }
+        }
         (None, None) => WorkCommand::Assign(assignment),
         (Some(finish_within_ms), None) => WorkCommand::AssignFinishing { assignment, finish_within_ms },
         (_, Some(scheduled_at)) => WorkCommand::AssignScheduled { assignment, finish_within_ms, scheduled_at },

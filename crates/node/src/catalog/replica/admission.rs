@@ -79,8 +79,9 @@ impl Replica {
             // Otherwise a site could first take over the workflow of a third one, and then delete it.
             let has_all_signers =
                 known.is_none_or(|known| known.signers.iter().all(|site| head.signers.contains(site)));
-            // No signature covers the note of a team.
-            let has_same_author = known.is_none_or(|known| known.is_of_team == head.is_of_team);
+            // No signature covers the notes about the author.
+            let has_same_author =
+                known.is_none_or(|known| (known.is_of_team, known.is_recent) == (head.is_of_team, head.is_recent));
             let is_allowed = match new {
                 Regard::Foreign => claim == Claim::Sound && !is_protected && (has_all_signers || rules.trusts(source)),
                 _ if rules.trusts(source) => true,

@@ -104,10 +104,11 @@ pub(crate) fn launch(
     let mut variables = request.environment.expose().clone();
 
     let (program, script) = match &request.program {
-        Program::Shell { command } => {
+        Program::Shell { command, is_strict } => {
             require_linux("commands for `sh`")?;
-            arguments.splice(..0, ["-c".to_owned(), command.clone(), "sh".to_owned()]);
-            ("/bin/sh".to_owned(), None)
+            let (shell, settings) = if *is_strict { strict_shell() } else { ("/bin/sh", &[][..]) };
+            arguments.splice(..0, settings.iter().chain(&["-c", command, "sh"]).map(|word| (*word).to_owned()));
+            (shell.to_owned(), None)
         }
         Program::WindowsShell { shell, command, typed_arguments } => {
             let (program, script) =
@@ -159,6 +160,14 @@ pub(crate) fn launch(
         confinement,
         removal: None,
     })
+}
+
+/// A shell with `pipefail`, and its options. The `dash` of many systems lacks it, and its `echo` changes backslashes in a value.
+fn strict_shell() -> (&'static str, &'static [&'static str]) {
+    match Path::new("/bin/bash").exists() {
+        true => ("/bin/bash", &["--posix", "--norc", "-euo", "pipefail"]),
+        false => ("/bin/sh", &["-euo", "pipefail"]),
+    }
 }
 
 /// The name of the program of `interpreter` on this system.
@@ -290,7 +299,7 @@ mod tests {
 
     #[test]
     fn shell_gets_command_and_arguments() {
-        let launch = plan(&request(Program::Shell { command: "echo $1".to_owned() }, &[])).unwrap();
+        let launch = plan(&request(Program::Shell { command: "echo $1".to_owned(), is_strict: false }, &[])).unwrap();
         assert_eq!(launch.program, "/bin/sh");
         assert_eq!(launch.arguments, ["-c", "echo $1", "sh", "a b"]);
         assert_eq!(launch.script, None);
@@ -307,7 +316,7 @@ mod tests {
     #[test]
     fn task_can_set_all_variables_but_the_identity() {
         let own = [("LANG", "de_DE.UTF-8"), ("FLEET_JOB_ID", "forged"), ("X", "1")];
-        let launch = plan(&request(Program::Shell { command: String::new() }, &own)).unwrap();
+        let launch = plan(&request(Program::Shell { command: String::new(), is_strict: false }, &own)).unwrap();
         let names: Vec<_> = launch.environment.iter().map(|(name, value)| format!("{name}={value}")).collect();
         assert_eq!(
             names,
@@ -323,11 +332,11 @@ mod tests {
         );
         let invalid = ProcessRequest {
             arguments: vec!["secret\0".to_owned()].into(),
-            ..request(Program::Shell { command: String::new() }, &[])
+            ..request(Program::Shell { command: String::new(), is_strict: false }, &[])
         };
         assert!(!format!("{:?}", plan(&invalid).unwrap_err()).contains("secret"));
         for bad in [("", "x"), ("A=B", "x"), ("A", "x\0")] {
-            assert!(plan(&request(Program::Shell { command: String::new() }, &[bad])).is_err());
+            assert!(plan(&request(Program::Shell { command: String::new(), is_strict: false }, &[bad])).is_err());
         }
     }
 }

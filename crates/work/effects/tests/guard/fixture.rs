@@ -129,7 +129,7 @@ impl Fixture {
 /// A shell command.
 pub(crate) fn shell(command: &str, returns: ProcessReturn) -> ProcessRequest {
     ProcessRequest {
-        program: Program::Shell { command: command.to_owned() },
+        program: Program::Shell { command: command.to_owned(), is_strict: false },
         arguments: Vec::new().into(),
         stdin: None.into(),
         environment: Vec::new().into(),

@@ -72,8 +72,7 @@ pub(super) fn changed(mut rules: QueueRules, asked: &v1::QueueRules, clear: &[St
         rules.workflow = Some(workflow.clone());
     }
     if let Some(key) = &asked.key {
-        expr::check(key, Names { variables: &[], interpreter: INTERPRETER_VERSION })
-            .map_err(|problem| refused(format!("the key `{key}`: {problem}")))?;
+        expr::check(key, Names::from(&[])).map_err(|problem| refused(format!("the key `{key}`: {problem}")))?;
         rules.key = Some(key.clone());
     }
     let priority = checked(asked.priority, 0..=limits::PRIORITY_MAX.into(), "priority must be 0 to 20")?;

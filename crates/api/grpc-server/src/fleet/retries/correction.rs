@@ -29,7 +29,7 @@ pub(super) struct Program {
     pub(super) definition: Vec<u8>,
     /// JSON.
     pub(super) input: Vec<u8>,
-    pub(super) interpreter: u32,
+    pub(super) rules: fleet_core::JobRules,
 }
 
 impl FleetService {
@@ -66,7 +66,7 @@ impl FleetService {
                 .filter(|_| submission.spec.definition != rows.spec.definition);
         }
         let (definition, input) = (job.definition.as_slice().to_vec(), job.input.as_slice().to_vec());
-        let corrected = Some(Program { definition, input, interpreter: submission.spec.interpreter });
+        let corrected = Some(Program { definition, input, rules: submission.spec.rules() });
         Ok(NewJob { submission, terms, corrected })
     }
 
@@ -91,11 +91,8 @@ impl FleetService {
         }
 
         let (definition, input) = (job.definition.as_slice().to_vec(), job.input.as_slice().to_vec());
-        Ok(NewJob {
-            submission,
-            terms: Some(terms.clone()),
-            corrected: Some(Program { definition, input, interpreter }),
-        })
+        let rules = submission.spec.rules();
+        Ok(NewJob { submission, terms: Some(terms.clone()), corrected: Some(Program { definition, input, rules }) })
     }
 
     /// Refuses a `job` for another site as the retry of `ended`.
@@ -162,6 +159,6 @@ impl FleetService {
         let (definition, input) = stored.ok_or_else(|| not_found("job", &rows.id.to_string()))?;
         let contents = self.jobs.contents();
         let (definition, input) = (contents.read(definition).await?, contents.read(input).await?);
-        Ok(Program { definition, input, interpreter: rows.spec.interpreter })
+        Ok(Program { definition, input, rules: rows.spec.rules() })
     }
 }

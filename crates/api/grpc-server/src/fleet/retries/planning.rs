@@ -239,7 +239,7 @@ impl FleetService {
     /// The interpreter of `job` before its first record.
     async fn machine(&self, job: JobId, program: Program) -> Result<Result<Machine, Unreadable>, Error> {
         let interpreter = self.jobs.interpreter().clone();
-        let begin = move || interpreter.machine(job, &program.definition, program.interpreter, &program.input);
+        let begin = move || interpreter.machine(job, &program.definition, program.rules, &program.input);
         Ok(with_big_stack(job, begin).await?.map_err(|error| Unreadable(error.brief())))
     }
 
@@ -417,12 +417,16 @@ impl Planning<'_> {
         let workflow = self.service.version_of(&ended.spec.workflow, version).await?;
         let request = v1::SubmitRequest { job_id: ended.id.as_bytes().to_vec(), workflow, ..Default::default() };
         let found = self.service.intake.take(request).await?;
-        let interpreter = match found.spec.definition == ended.spec.definition {
-            true => ended.spec.interpreter,
-            false => self.service.newest(&found.spec)?,
+        let rules = match found.spec.definition == ended.spec.definition {
+            true => ended.spec.rules(),
+            false => {
+                let is_earlier =
+                    self.service.workflows.deployment(&found.spec).await?.is_some_and(|row| !row.is_recent);
+                fleet_core::JobRules { interpreter: self.service.newest(&found.spec)?, is_earlier }
+            }
         };
         let input = child.workflow.input.to_string().into_bytes();
-        let program = Program { definition: found.definition.as_slice().to_vec(), input, interpreter };
+        let program = Program { definition: found.definition.as_slice().to_vec(), input, rules };
         // No task has this path.
         let path = EffectPath(format!("/continued/{number}"));
         let (job, above) =
@@ -488,7 +492,8 @@ impl Planning<'_> {
     }
 
     fn journal(&self, pair: &Pair<'_>, planned: PlannedJob) -> NewJournal {
-        let (ended, Program { definition, interpreter, .. }) = (pair.ended, &pair.program);
+        let (ended, Program { definition, rules: fleet_core::JobRules { interpreter, .. }, .. }) =
+            (pair.ended, &pair.program);
         let events = match planned.plan.needs_journal() {
             true => planned.plan.journal(&ended.id.to_string(), ended.job.number, site_clock().now().0),
             false => Vec::new(),

@@ -44,7 +44,7 @@ pub(super) fn stored(settings: &v1::TriggerSettings, known: Option<&PollWatch>) 
 
     let item_key = settings.item_key.clone().filter(|text| !text.trim().is_empty());
     let item_key = item_key.ok_or_else(|| refused("a polling trigger needs `--item-key`, such as `.id`"))?;
-    let names = Names { variables: &[], interpreter: INTERPRETER_VERSION };
+    let names = Names::from(&[]);
     expr::check(&item_key, names)
         .map_err(|problem| refused(format!("`--item-key` is not an expression such as `.id`: {problem}")))?;
 

@@ -3,16 +3,13 @@
 use fleet_editor::form::Field;
 use fleet_editor::form::start::SCHEMA;
 use fleet_editor::member_path;
-use fleet_workflow::expr::markup;
 use serde_json::Value;
 
 /// The warning for `field` in the workflow `file`. `input` is that of its task, if known. Call it on a big stack.
 pub(super) fn of(field: &Field, file: &Value, input: Option<&Value>) -> Option<&'static str> {
     let text = field.value.trim();
     let has_data = text.split("${").skip(1).any(|rest| rest.starts_with([' ', '.', '$']));
-    let is_address = matches!(field.pointer.rsplit('/').next(), Some("endpoint" | "uri" | "url"));
     match field.pointer.as_str() {
-        "/with/html" if markup::has_raw_data(text) => Some(markup::RAW_DATA_WARNING),
         "/with/html" if text.contains('\n') && !text.contains('<') => {
             Some("Mail programs ignore these line breaks. Write `<br>` for each.")
         }
@@ -22,9 +19,6 @@ pub(super) fn of(field: &Field, file: &Value, input: Option<&Value>) -> Option<&
         "/with/prompt" if has_upload(text, file, input) => Some(
             "The model receives only the name of this file. Add “Read the text of a PDF” before it, and pick its text.",
         ),
-        _ if is_address && !text.starts_with("sqlite:") && markup::has_unencoded_data(text) => {
-            Some("A value with `&`, `/` or `#` would change this address. Write each as in `(.id | @uri)`.")
-        }
         _ => field.advice_for_data.filter(|_| has_data),
     }
 }

@@ -4,11 +4,13 @@ use serde_json::{Map, Value};
 
 use super::connection::{CONNECTED_SERVERS, CONNECTION, LOGIN_ARGUMENTS, read_name};
 use crate::connector::{self, Operation};
+use crate::dsl::Workflow;
 use crate::dsl::feature::Feature;
 use crate::dsl::fields::Fields;
 use crate::dsl::reader::{Place, Reader};
 use crate::dsl::tools::{STANDARD_SERVERS, is_server_name};
 use crate::dsl::value::object;
+use crate::expr::place::Place as TextPlace;
 
 /// The standard servers that came with [`Feature::Tools`].
 const FIRST_SERVERS: [&str; 7] = ["browser", "desktop", "email", "files", "pdf", "sheet", "sql"];
@@ -59,6 +61,23 @@ impl ToolCall {
     /// Whether its server is a connector.
     pub fn is_connector(&self) -> bool {
         self.connection.is_some() && !CONNECTED_SERVERS.contains(&self.server.as_str())
+    }
+
+    /// What the text of its `argument` is, if it calls a standard tool or a connector that reads it as more than data.
+    pub(crate) fn place_of(&self, argument: &str, workflow: &Workflow) -> Option<TextPlace> {
+        let server = self.server.as_str();
+        let is_own = workflow.document.fleet.tool_server(server).transport.is_some();
+        match argument {
+            _ if is_own || !(STANDARD_SERVERS.contains(&server) || connector::is_built_in(server)) => None,
+            "html" => Some(TextPlace::Markup),
+            "saveTo" | "attachments" => Some(TextPlace::Path),
+            _ if self.is_connector() => None,
+            "path" | "paths" | "fileName" | "signInFile" => Some(TextPlace::Path),
+            "from" | "to" if !matches!(server, "browser" | "desktop" | "email") => Some(TextPlace::Path),
+            "url" if server == "browser" => Some(TextPlace::Address),
+            "sql" | "script" => Some(TextPlace::Code),
+            _ => None,
+        }
     }
 
     /// Its operation, if it calls a built-in connector. Only the site knows the others.

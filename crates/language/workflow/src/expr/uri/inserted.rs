@@ -9,7 +9,7 @@ use crate::expr::RESULT_BYTES_MAX;
 
 /// An address, with the positions of the values that were inserted into it.
 #[derive(Default)]
-pub(super) struct Address {
+pub(in crate::expr) struct Address {
     text: String,
     values: Vec<Inserted>,
 }
@@ -24,23 +24,27 @@ struct Inserted {
 
 impl Address {
     /// Adds text of the author.
-    pub(super) fn add_literal(&mut self, text: &str) {
+    pub(in crate::expr) fn add_literal(&mut self, text: &str) {
         self.text.push_str(text);
     }
 
     /// Adds the text of the value `name`.
-    pub(super) fn add_value(&mut self, name: String, text: &str, is_null: bool) {
+    pub(in crate::expr) fn add_value(&mut self, name: String, text: &str, is_null: bool) {
         let start = self.text.len();
         self.text.push_str(text);
         self.values.push(Inserted { name, range: start..self.text.len(), is_null });
     }
 
-    pub(super) fn into_text(self) -> String {
+    pub(in crate::expr) fn text(&self) -> &str {
+        &self.text
+    }
+
+    pub(in crate::expr) fn into_text(self) -> String {
         self.text
     }
 
     /// Refuses an address above the limit of all results.
-    pub(super) fn check_length(&self) -> Result<(), String> {
+    pub(in crate::expr) fn check_length(&self) -> Result<(), String> {
         match self.text.len() as u64 > RESULT_BYTES_MAX {
             true => Err(format!("the address is longer than {RESULT_BYTES_MAX} bytes")),
             false => Ok(()),
@@ -48,7 +52,7 @@ impl Address {
     }
 
     /// Refuses the first value that leads to another resource.
-    pub(super) fn check(&self) -> Result<(), String> {
+    pub(in crate::expr) fn check(&self) -> Result<(), String> {
         // The part after `#` is never sent. A value with a path may end with such a part on purpose.
         let cuts = |value: &&Inserted| {
             self.text.find('#').is_some_and(|at| value.range.contains(&at))

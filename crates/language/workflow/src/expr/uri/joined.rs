@@ -1,13 +1,12 @@
 //! An address that one expression joins from literal texts and values: `"/orders/" + .id` or `"/orders/\(.id)"`. Its values
-//! are checked like those of a template.
+//! are checked like those of a template. Later jobs have [`place`](crate::expr::place) instead.
 
 use jaq_core::load::lex::{Lexer, StrPart, Tok, Token};
 use jaq_core::load::parse::{BinaryOp, Term};
 use jaq_core::ops::Math;
 
 use super::inserted::Address;
-use crate::expr::advice::all_terms;
-use crate::expr::program::{inspect, shallow_term};
+use crate::expr::program::shallow_term;
 use crate::expr::template::{give, to_text};
 use crate::expr::{Names, Program, Scope, Val};
 
@@ -24,15 +23,6 @@ enum Operand<E> {
     Optional(E),
     /// The inside of `\( )`, for which `null` gives that word.
     Interpolated(E),
-}
-
-/// Whether an expression builds a text in a way that hides its values from the check.
-pub(crate) fn is_unchecked(expression: &str) -> bool {
-    let joins = |term: &&Term<&str>| match term {
-        Term::Str(_, parts) => parts.iter().any(|part| matches!(part, StrPart::Term(_))),
-        term => matches!(term, Term::BinOp(_, BinaryOp::Math(Math::Add), _) | Term::Call("join" | "add", _)),
-    };
-    Joined::split(expression).is_none() && inspect(expression, |term| all_terms(term).iter().any(joins)) == Some(true)
 }
 
 fn is_optional(operand: &str) -> bool {

@@ -133,7 +133,7 @@ enums! {
     Authentication { Basic { username, password }, Bearer { token }, Digest { username, password }, Token(request) }
     TokenSource { Endpoint(uri), Authority(uri), Settings { settings, is_discovered } }
     Program {
-        Shell { command }, WindowsShell { shell, command, typed_arguments }, Script { language, source },
+        Shell { command, is_strict }, WindowsShell { shell, command, typed_arguments }, Script { language, source },
         Container(request)
     }
     ScriptSource { Code(code), Uri { uri, authentication } }

@@ -102,7 +102,7 @@ impl Machine {
     /// Prepares the next attempt of the `try` with the activation `id`. `is_timed_out`: a timeout has ended this one.
     pub(in crate::machine) fn prepare_attempt(&mut self, id: ActivationId, is_timed_out: bool) -> Result<(), Obstacle> {
         let Some(mut memory) = self.trial_mut(id).and_then(|trial| trial.memory.take()) else { return Ok(()) };
-        let prepared = self.take_back(&mut memory, is_timed_out);
+        let prepared = self.take_back(id, &mut memory, is_timed_out);
         if prepared.is_ok() {
             memory.begin_attempt();
             self.note_retried(&memory);
@@ -114,7 +114,7 @@ impl Machine {
     }
 
     /// Takes back what the failed attempt in `memory` has prepared and exported.
-    fn take_back(&mut self, memory: &mut Memory, is_timed_out: bool) -> Result<(), Obstacle> {
+    fn take_back(&mut self, id: ActivationId, memory: &mut Memory, is_timed_out: bool) -> Result<(), Obstacle> {
         if !memory.repeats_all {
             memory.settle_sessions(|server| self.state.sessions.contains_key(server)).map_err(Obstacle::LostSession)?;
         }
@@ -137,7 +137,11 @@ impl Machine {
         }
         if !memory.exports.is_empty() {
             let context = memory.exports.taken_back(&self.state.context, self.state.exports);
-            self.state.context = context.ok_or(Obstacle::SharedExport)?;
+            let context = context.ok_or(Obstacle::SharedExport)?;
+            // No count matches, so only the members that it has changed are restored there.
+            let take_back = |own: &Val| memory.exports.taken_back(own, u64::MAX);
+            self.take_back_in_lanes(id, take_back).ok_or(Obstacle::SharedExport)?;
+            self.state.context = context;
             self.state.exports += 1;
             memory.exports = Exports::default();
         }

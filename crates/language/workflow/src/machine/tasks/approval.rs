@@ -93,7 +93,7 @@ fn names(approvers: &[Val]) -> Result<Vec<String>, ErrorObject> {
 
 impl Machine {
     pub(super) fn start_approval(&mut self, id: ActivationId, plan: &Approval) -> Result<(), ErrorObject> {
-        let text = |template: &Template| self.evaluate_body(id, template).map(|value| to_text(&value));
+        let text = |template: &Template| self.evaluate_text(id, template);
         let interval_ms = |remind: &Delay| self.length_ms(id, remind).map(|remind_ms| remind_ms.max(REMIND_MIN_MS));
         let question = ApprovalQuestion {
             title: text(&plan.title)?,

@@ -26,7 +26,6 @@ use crate::asyncapi::{Channel, Protocol, Query, Target};
 use crate::dsl::call::asyncapi::{
     AsyncApiAction, AsyncApiCall, AsyncApiSubscription, AsyncApiTarget, Consume, uses_jetstream,
 };
-use crate::expr::template::to_text;
 use crate::expr::{Template, VALUE_BYTES_MAX, VALUE_DEPTH_MAX, Val};
 
 /// Maximum number of messages that one effect receives.
@@ -142,7 +141,7 @@ fn compile_subscription<'a>(
 
 impl Machine {
     pub(super) fn start_asyncapi(&mut self, id: ActivationId, plan: &AsyncApi) -> Result<(), ErrorObject> {
-        let text = |template: &Template| self.evaluate_body(id, template).map(|value| to_text(&value));
+        let text = |template: &Template| self.evaluate_text(id, template);
         let target = text(&plan.target)?;
         let variables = self.evaluate_pairs(id, plan.variables.as_ref(), "variables")?;
         let query = Query {
@@ -271,7 +270,7 @@ impl Machine {
     /// Evaluates a condition on the consumed messages.
     fn holds(&mut self, id: ActivationId, condition: &Template) -> Result<bool, ErrorObject> {
         let items = self.listening_mut(id)?.items.clone();
-        Ok(self.evaluate_on(id, condition, &items)?.is_truthy())
+        self.is_met_for(id, condition, &items)
     }
 
     fn take_step(
@@ -330,12 +329,14 @@ impl Machine {
             if message.depth() > VALUE_DEPTH_MAX {
                 return Err(fault::runtime(format!("a message is nested deeper than {VALUE_DEPTH_MAX} levels")));
             }
-            // As with events, a message does not match if the filter fails, so a message from an external system cannot
-            // fail the job.
-            let fits = |filter| self.evaluate_on(id, filter, &message).map(|value| value.is_truthy());
-            let Ok(is_match) = receive.filter.as_ref().map_or(Ok(true), fits) else {
-                self.report(id, |report| *report.filter_failures.get_or_insert(0) += 1);
-                continue;
+            let is_match = match receive.filter.as_ref().map_or(Ok(true), |filter| self.is_met_for(id, filter, &message))
+            {
+                Ok(is_match) => is_match,
+                Err(error) if self.is_strict() => return Err(error),
+                Err(_) => {
+                    self.report(id, |report| *report.filter_failures.get_or_insert(0) += 1);
+                    false
+                }
             };
             if is_match {
                 has_any = true;

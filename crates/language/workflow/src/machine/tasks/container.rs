@@ -4,7 +4,7 @@ use serde_json::{Map, Value};
 
 use super::super::effect::{ContainerRequest, PullPolicy};
 use super::super::event::ErrorObject;
-use super::super::plan::{Builder, Delay, optional};
+use super::super::plan::{Builder, Delay, ShellText, optional};
 use super::super::state::ActivationId;
 use super::super::variables::Stage;
 use super::super::{Machine, fault};
@@ -13,12 +13,15 @@ use crate::expr::Template;
 use crate::expr::template::to_text;
 use crate::expr::val::Val;
 
+/// Makes the shell of an image strict. An old `dash` has no `pipefail`, and the image may have no other shell.
+const STRICT_SHELL: &str = "set -eu; (set -o pipefail) 2>/dev/null && set -o pipefail; ";
+
 /// A container.
 #[derive(Debug)]
 pub(super) struct Container {
     image: Template,
     name: Option<Template>,
-    command: Option<Template>,
+    command: Option<ShellText>,
     ports: Vec<(String, String)>,
     volumes: Vec<(String, String)>,
     pull: PullPolicy,
@@ -47,21 +50,29 @@ fn pairs(mappings: &Map<String, Value>) -> Vec<(String, String)> {
 }
 
 impl Machine {
+    /// The container of a task. `values` gets the variables that its command reads.
     pub(super) fn container_request(
         &self,
         id: ActivationId,
         plan: &Container,
+        values: &mut Vec<(String, String)>,
     ) -> Result<ContainerRequest, ErrorObject> {
-        let text = |template: &Template| self.evaluate_body(id, template).map(|value| to_text(&value));
+        let text = |template: &Template| self.evaluate_text(id, template);
         let image = text(&plan.image)?;
         // The container engine would interpret it as an option.
         if image.is_empty() || image.starts_with('-') {
             return Err(fault::expression(format!("`{image}` is no image of a container")));
         }
+        let name = plan.name.as_ref().map(text).transpose()?;
+        let command = plan.command.as_ref().map(|command| self.evaluate_command(id, command)).transpose()?;
+        let command = command.map(|command| {
+            *values = command.variables;
+            if self.is_strict() { format!("{STRICT_SHELL}{}", command.text) } else { command.text }
+        });
         Ok(ContainerRequest {
             image,
-            name: plan.name.as_ref().map(text).transpose()?,
-            command: plan.command.as_ref().map(text).transpose()?,
+            name,
+            command,
             ports: plan.ports.clone(),
             volumes: plan.volumes.clone(),
             pull: plan.pull,

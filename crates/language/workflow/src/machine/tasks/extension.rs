@@ -70,7 +70,7 @@ impl Machine {
             self.enter_extension(id, number, Side::Before)?;
             let extension = &workflow.extensions[number];
             if let Some(when) = &extension.when
-                && !self.evaluate_body(id, when)?.is_truthy()
+                && !self.is_met(id, when)?
             {
                 continue;
             }

@@ -14,7 +14,6 @@ use super::super::state::ActivationId;
 use super::http::{Endpoint, Policy, compile_endpoint, compile_policy};
 use crate::dsl::call::grpc::GrpcCall;
 use crate::expr::Template;
-use crate::expr::template::to_text;
 
 /// The default port. Connections to it are encrypted.
 const TLS_PORT: u16 = 443;
@@ -62,7 +61,7 @@ impl Machine {
     pub(super) fn start_grpc(&mut self, id: ActivationId, plan: &Grpc) -> Result<(), ErrorObject> {
         let effect = self.make_effect(|machine| {
             let (uri, authentication) = machine.evaluate_endpoint(id, &plan.proto)?;
-            let text = |template: &Template| machine.evaluate_body(id, template).map(|value| to_text(&value));
+            let text = |template: &Template| machine.evaluate_text(id, template);
             Ok(Effect::Grpc(Box::new(GrpcRequest {
                 proto: Address { uri: uri.into(), authentication },
                 service: text(&plan.service)?,

@@ -13,10 +13,11 @@ use crate::dsl::authentication::{
 };
 use crate::dsl::call::http::{HttpCall, TextMap};
 use crate::dsl::resource::Endpoint as Definition;
+use crate::expr::place::{Composition, Place};
 use crate::expr::template::to_text;
 use crate::expr::uri::UriTemplate;
 use crate::expr::val::Val;
-use crate::expr::{Program, Template};
+use crate::expr::{Demand, Program, Template};
 use crate::hosts;
 
 /// A call over HTTP.
@@ -26,11 +27,22 @@ pub(in super::super) struct Http {
     endpoint: Endpoint,
     headers: Option<Pairs>,
     query: Option<Pairs>,
-    body: Option<Template>,
+    body: Option<Body>,
     output: HttpOutput,
     redirect: bool,
     send_file: Option<Template>,
     save_to: Option<Template>,
+}
+
+/// The body of a request.
+#[derive(Debug)]
+enum Body {
+    Value(Template),
+    /// A text with values, in a form for markup and one for all other types. Only the request's content type tells which.
+    Text {
+        markup: Composition,
+        other: Composition,
+    },
 }
 
 /// The address of a service, with its authentication.
@@ -73,12 +85,23 @@ pub(super) fn compile(builder: &mut Builder<'_>, pointer: &str, call: &HttpCall)
         endpoint: compile_endpoint(builder, pointer, &call.endpoint)?,
         headers: compile_pairs(builder, pointer, call.headers.as_ref())?,
         query: compile_pairs(builder, pointer, call.query.as_ref())?,
-        body: optional(call.body.as_ref(), |body| builder.value(pointer, body))?,
+        body: optional(call.body.as_ref(), |body| compile_body(builder, pointer, body))?,
         output: call.output,
         redirect: call.redirect,
-        send_file: optional(call.send_file.as_ref(), |path| builder.text(pointer, path))?,
-        save_to: optional(call.save_to.as_ref(), |path| builder.text(pointer, path))?,
+        send_file: optional(call.send_file.as_deref(), |path| builder.placed(pointer, &path.into(), Place::Path))?,
+        save_to: optional(call.save_to.as_deref(), |path| builder.placed(pointer, &path.into(), Place::Path))?,
     })
+}
+
+fn compile_body(builder: &mut Builder<'_>, pointer: &str, body: &serde_json::Value) -> Option<Body> {
+    let text = body.as_str().unwrap_or_default();
+    let composed = builder.with_variables(Stage::TaskBody, pointer, |names| {
+        Ok(Composition::of_text(text, names, Place::Markup)?.zip(Composition::of_text(text, names, Place::Plain)?))
+    });
+    match composed? {
+        Some((markup, other)) => Some(Body::Text { markup, other }),
+        None => builder.value(pointer, body).map(Body::Value),
+    }
 }
 
 fn compile_pairs(builder: &mut Builder<'_>, pointer: &str, pairs: Option<&TextMap>) -> Option<Option<Pairs>> {
@@ -166,11 +189,19 @@ impl Machine {
             return Err(fault::expression(format!("`{method}` is not an HTTP method")));
         }
         let (uri, authentication) = self.evaluate_http_endpoint(id, &plan.endpoint)?;
-        let body = plan.body.as_ref().map(|body| self.evaluate_body(id, body)).transpose()?;
+        let body = match &plan.body {
+            Some(Body::Value(template)) => Some(self.evaluate_body(id, template)?),
+            _ => None,
+        };
+        let headers = self.evaluate_pairs(id, plan.headers.as_ref(), "headers")?;
+        let body = match &plan.body {
+            Some(Body::Text { markup, other }) => Some(self.text_body(id, [markup, other], &headers)?),
+            _ => body,
+        };
         Ok(HttpRequest {
             method,
             uri: uri.into(),
-            headers: self.evaluate_pairs(id, plan.headers.as_ref(), "headers")?.into(),
+            headers: headers.into(),
             query: self.evaluate_pairs(id, plan.query.as_ref(), "query")?.into(),
             body: body.map(|body| body.to_json()).into(),
             output: plan.output,
@@ -181,6 +212,20 @@ impl Machine {
                 save: self.evaluate_path(id, plan.save_to.as_ref(), "saveTo")?,
             },
         })
+    }
+
+    /// A text body, with its values encoded for the content type in `headers`.
+    fn text_body(
+        &self,
+        id: ActivationId,
+        [markup, other]: [&Composition; 2],
+        headers: &[(String, String)],
+    ) -> Result<Val, ErrorObject> {
+        let content_type = headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("content-type"));
+        let place = Place::of_body(content_type.map(|(_, value)| value.as_str()));
+        let body = if place == Place::Markup { markup } else { other };
+        let input = self.input_of(id)?;
+        self.with_scope(Some(id), None, |scope| body.evaluate_at(place, input, scope)).map_err(fault::expression)
     }
 
     fn evaluate_path(
@@ -241,7 +286,7 @@ impl Machine {
     }
 
     fn evaluate_policy(&self, id: ActivationId, policy: &Policy) -> Result<Authentication, ErrorObject> {
-        let text = |template: &Template| self.evaluate_body(id, template).map(|value| to_text(&value));
+        let text = |template: &Template| self.evaluate_text(id, template);
         Ok(match policy {
             Policy::Basic(username, password) => {
                 Authentication::Basic { username: text(username)?.into(), password: text(password)?.into() }
@@ -267,7 +312,10 @@ impl Machine {
         match pairs {
             None => Ok(Vec::new()),
             Some(Pairs::Entries(entries)) => {
-                let evaluated = entries.iter().map(|(name, text)| Ok((name.clone(), self.evaluate_body(id, text)?)));
+                // Without a filter, a request would select everything.
+                let demand = if what == "query" { Demand::Parameter } else { Demand::Any };
+                let evaluated =
+                    entries.iter().map(|(name, text)| Ok((name.clone(), self.evaluate_for(demand, id, text)?)));
                 evaluated.collect::<Result<Vec<_>, ErrorObject>>().map(texts)
             }
             Some(Pairs::Expression(template)) => {

@@ -244,8 +244,8 @@ impl Machine {
         }
     }
 
-    /// The filter that an event matches, if any.
-    fn choose(&self, id: ActivationId, position: u64, event: &Val) -> Option<Choice> {
+    /// The filter that an event matches, or the error of one that fails for it.
+    fn choose(&self, id: ActivationId, position: u64, event: &Val) -> Option<Result<Choice, ErrorObject>> {
         let activation = self.state.activations.get(&id)?;
         let (Running::Listen(listening), Some(plan)) = (&activation.running, self.listen_plan(activation)) else {
             return None;
@@ -259,12 +259,12 @@ impl Machine {
         }
         let fit = |strategy: &Strategy, taken: &BTreeSet<usize>, ends: bool| {
             if strategy.filters.is_empty() {
-                return Some(Choice { ends, filter: 0, keys: listening.keys.clone() });
+                return Some(Ok(Choice { ends, filter: 0, keys: listening.keys.clone() }));
             }
             let open = |place: &usize| !strategy.wants_all || !taken.contains(place);
             (0..strategy.filters.len()).filter(open).find_map(|filter| {
-                let keys = self.fits(id, &strategy.filters[filter], event, &listening.keys)?;
-                Some(Choice { ends, filter, keys })
+                let keys = self.fits(id, &strategy.filters[filter], event, &listening.keys).transpose()?;
+                Some(keys.map(|keys| Choice { ends, filter, keys }))
             })
         };
         let end = match &plan.until {
@@ -281,7 +281,11 @@ impl Machine {
         let event = Val::from(&json);
         let choice = self.choose(id, position, &event);
         self.read_to(path, position);
-        let Some(choice) = choice else { return };
+        let choice = match choice {
+            Some(Ok(choice)) => choice,
+            Some(Err(error)) => return self.fault(id, error),
+            None => return,
+        };
         let next = self.state.next_activation;
         self.state.consumed.entry(position).or_insert(next);
         self.note_receiver(id, position);
@@ -343,7 +347,7 @@ impl Machine {
         let items = listening.items.clone();
         let is_over = match &plan.until {
             None => is_met,
-            Some(Until::Condition(condition)) => self.evaluate_on(id, condition, &items)?.is_truthy(),
+            Some(Until::Condition(condition)) => self.is_met_for(id, condition, &items)?,
             Some(Until::Consumed(_)) => false,
         };
         drop(items);

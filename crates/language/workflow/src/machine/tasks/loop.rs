@@ -21,7 +21,7 @@ pub(in super::super) struct For {
     pub(super) condition: Option<Template>,
     pub(super) block: BlockId,
     /// How many iterations run at the same time, if the loop is parallel.
-    pub(super) parallel: Option<usize>,
+    pub(in super::super) parallel: Option<usize>,
     /// Whether its output lists each item with its result.
     pub(super) collects: bool,
 }
@@ -60,7 +60,8 @@ impl Machine {
         let activation = self.activation_mut(id)?;
         let input = activation.input.clone();
         let sequence = Sequence { block: plan.block, ..Sequence::default() };
-        activation.running = Running::For(Loop { items, index: 0, sequence, is_lane: false, lacks_result: false });
+        activation.running =
+            Running::For(Loop { items, index: 0, sequence, is_lane: false, lacks_result: false, context: None });
         self.begin_round(id, plan, input)
     }
 
@@ -73,7 +74,7 @@ impl Machine {
             return Ok(());
         }
         if let Some(condition) = &plan.condition
-            && !self.evaluate_on(id, condition, &input)?.is_truthy()
+            && !self.is_met_for(id, condition, &input)?
         {
             self.finish(id, input);
             return Ok(());

@@ -12,7 +12,6 @@ use super::super::{Machine, fault};
 use super::http::{Endpoint, Pairs, compile_endpoint};
 use crate::dsl::call::mcp::{McpCall, McpTransport as Definition};
 use crate::expr::Template;
-use crate::expr::template::to_text;
 
 /// The protocol version if the task specifies none.
 const PROTOCOL_VERSION: &str = "2025-06-18";
@@ -75,7 +74,7 @@ fn compile_texts(builder: &mut Builder<'_>, pointer: &str, texts: &[(String, Str
 impl Machine {
     pub(super) fn start_mcp(&mut self, id: ActivationId, plan: &Mcp) -> Result<(), ErrorObject> {
         let effect = self.make_effect(|machine| {
-            let text = |template: &Template| machine.evaluate_body(id, template).map(|value| to_text(&value));
+            let text = |template: &Template| machine.evaluate_text(id, template);
             let transport = machine.evaluate_transport(id, &plan.transport)?;
             let client = plan.client.iter().map(|(name, value)| Ok(((*name).to_owned(), Value::from(text(value)?))));
             let client = client.collect::<Result<Map<String, Value>, ErrorObject>>()?;
@@ -98,7 +97,7 @@ impl Machine {
         id: ActivationId,
         transport: &Transport,
     ) -> Result<McpTransport, ErrorObject> {
-        let text = |template: &Template| self.evaluate_body(id, template).map(|value| to_text(&value));
+        let text = |template: &Template| self.evaluate_text(id, template);
         Ok(match transport {
             Transport::Http(endpoint, headers) => {
                 let (uri, authentication) = self.evaluate_http_endpoint(id, endpoint)?;

@@ -13,7 +13,6 @@ use super::super::state::ActivationId;
 use super::super::variables::Stage;
 use crate::dsl::authentication::{OAuth2Client, OAuth2Properties, OAuth2Token};
 use crate::expr::Template;
-use crate::expr::template::to_text;
 use crate::expr::uri::UriTemplate;
 
 /// The default path of the token endpoint, relative to the authority.
@@ -111,7 +110,7 @@ fn fields_of<T>(
 
 impl Machine {
     pub(super) fn token_request(&self, id: ActivationId, plan: &OAuth) -> Result<TokenRequest, ErrorObject> {
-        let text = |template: &Template| self.evaluate_body(id, template).map(|value| to_text(&value));
+        let text = |template: &Template| self.evaluate_text(id, template);
         let texts = |templates: &[Template]| templates.iter().map(text).collect::<Result<Vec<String>, _>>();
         let authority = self.evaluate_uri(id, &plan.authority)?;
         let endpoint = plan.endpoint.as_ref().map(|endpoint| self.evaluate_uri(id, endpoint)).transpose()?;

@@ -56,7 +56,14 @@ impl Machine {
         }
         let sequence =
             Sequence { block: plan.block, path: format!("{}/{index}{LANE}/do", activation.path), visits: Vec::new() };
-        let each = Loop { items: all.items.clone(), index, sequence, is_lane: true, lacks_result: plan.collects };
+        let each = Loop {
+            items: all.items.clone(),
+            index,
+            sequence,
+            is_lane: true,
+            lacks_result: plan.collects,
+            context: None,
+        };
         let lane = self.state.next_activation;
         let item = all.items.as_items().and_then(|items| items.get(index)).filter(|_| plan.collects);
         let input = item.unwrap_or(&activation.input).clone();
@@ -64,9 +71,9 @@ impl Machine {
         let of_lane = lane_of(id, activation, each);
         self.state.next_activation += 1;
         self.state.activations.insert(lane, Box::new(of_lane));
-        let condition = plan.condition.as_ref().map(|condition| self.evaluate_on(lane, condition, &input));
+        let condition = plan.condition.as_ref().map(|condition| self.is_met_for(lane, condition, &input));
         let starts = match condition.transpose() {
-            Ok(value) => value.is_none_or(|value| value.is_truthy()),
+            Ok(holds) => holds.unwrap_or(true),
             Err(error) => return self.fault(id, error),
         };
         let Some(all) = self.iterations(id) else { return };

@@ -4,14 +4,14 @@
 use super::super::Machine;
 use super::super::effect::{Effect, ProcessRequest, ProcessReturn, Program, ScriptLanguage, ScriptSource};
 use super::super::event::ErrorObject;
-use super::super::plan::{Builder, optional};
+use super::super::plan::{Builder, ShellText, optional};
 use super::super::state::ActivationId;
 use super::container::Container;
 use super::http::{Endpoint, Pairs, compile_endpoint};
 use super::{Kind, child, container};
 use crate::dsl::run::{Run, RunTarget, Script, ScriptCode, Shell};
 use crate::expr::template::to_text;
-use crate::expr::{Template, Val};
+use crate::expr::{Demand, Template, Val};
 use crate::platform::{Platform, WindowsShell, is_for_sh};
 
 /// A process.
@@ -28,7 +28,7 @@ pub(in super::super) struct Process {
 /// The program to run.
 #[derive(Debug)]
 enum Source {
-    Shell(Template),
+    Shell(ShellText),
     WindowsShell(WindowsShell, String),
     Code(ScriptLanguage, Template),
     Uri(ScriptLanguage, Box<Endpoint>),
@@ -78,7 +78,7 @@ fn compile_command(builder: &mut Builder<'_>, pointer: &str, shell: &Shell) -> O
         (Some(_), None) if workflow.callable_tasks().into_iter().any(is_for_sh) => {
             "no robot has both this shell and `sh`, which another task needs; move one of them to a child workflow"
         }
-        (Some(_), _) if !command.programs().is_empty() => {
+        (Some(_), _) if !matches!(command, ShellText::Whole(Template::Literal(_))) => {
             "a command for Windows takes no expression; pass data in `arguments`, `environment` or `stdin`"
         }
         (Some(windows_shell), _) => return Some(Source::WindowsShell(windows_shell, shell.command.clone())),
@@ -112,9 +112,14 @@ impl Machine {
     }
 
     fn process_request(&self, id: ActivationId, plan: &Process) -> Result<ProcessRequest, ErrorObject> {
-        let text = |template: &Template| self.evaluate_body(id, template).map(|value| to_text(&value));
+        let text = |template: &Template| self.evaluate_text(id, template);
+        let mut values = Vec::new();
         let mut program = match &plan.program {
-            Source::Shell(command) => Program::Shell { command: text(command)? },
+            Source::Shell(command) => {
+                let command = self.evaluate_command(id, command)?;
+                values = command.variables;
+                Program::Shell { command: command.text, is_strict: self.is_strict() }
+            }
             Source::WindowsShell(shell, command) => {
                 Program::WindowsShell { shell: *shell, command: command.clone(), typed_arguments: Vec::new() }
             }
@@ -125,20 +130,23 @@ impl Machine {
                 let (uri, authentication) = self.evaluate_endpoint(id, endpoint)?;
                 Program::Script { language: *language, source: ScriptSource::Uri { uri: uri.into(), authentication } }
             }
-            Source::Container(plan) => Program::Container(Box::new(self.container_request(id, plan)?)),
+            Source::Container(plan) => Program::Container(Box::new(self.container_request(id, plan, &mut values)?)),
         };
 
-        let arguments: Vec<Val> =
-            plan.arguments.iter().map(|template| self.evaluate_body(id, template)).collect::<Result<_, _>>()?;
+        let argument = |template: &Template| self.evaluate_for(Demand::Text, id, template);
+        let arguments: Vec<Val> = plan.arguments.iter().map(argument).collect::<Result<_, _>>()?;
         if let Program::WindowsShell { typed_arguments, .. } = &mut program {
             let is_typed = |position: &usize| !matches!(arguments[*position], Val::Str(_) | Val::Arr(_) | Val::Obj(_));
             typed_arguments.extend((0..arguments.len()).filter(is_typed));
         }
+        let stdin = plan.stdin.as_ref().map(text).transpose()?;
+        let mut environment = self.evaluate_pairs(id, Some(&plan.environment), "environment")?;
+        environment.append(&mut values);
         Ok(ProcessRequest {
             program,
             arguments: arguments.iter().map(to_text).collect::<Vec<_>>().into(),
-            stdin: plan.stdin.as_ref().map(text).transpose()?.into(),
-            environment: self.evaluate_pairs(id, Some(&plan.environment), "environment")?.into(),
+            stdin: stdin.into(),
+            environment: environment.into(),
             returns: plan.returns,
             awaits: plan.awaits,
         })

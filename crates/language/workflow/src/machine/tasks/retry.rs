@@ -99,7 +99,7 @@ impl Machine {
     /// The time of the next attempt; `None` if there is none.
     pub(super) fn next_attempt_ms(&self, id: ActivationId, retry: &Retry) -> Result<Option<u64>, ErrorObject> {
         let holds = |template: &Option<Template>| match template {
-            Some(template) => self.evaluate_body(id, template).map(|value| Some(value.is_truthy())),
+            Some(template) => self.is_met(id, template).map(Some),
             None => Ok(None),
         };
         let Some(trial) = self.trial(id) else { return Ok(None) };

@@ -1,10 +1,12 @@
 //! `switch`: continues as the first matching case specifies, or as the task's own `then` if no case matches.
+//!
+//! With strict evaluation, it never falls into the task of a case that has not matched.
 
-use super::super::Machine;
 use super::super::event::ErrorObject;
 use super::super::plan::{Builder, Flow, optional};
 use super::super::state::ActivationId;
 use super::super::variables::Stage;
+use super::super::{Machine, fault};
 use crate::dsl::switch::Switch as Definition;
 use crate::expr::Template;
 
@@ -33,13 +35,22 @@ impl Machine {
         let output = self.activation(id)?.input.clone();
         for (when, flow) in &plan.cases {
             let matches = match when {
-                Some(when) => self.evaluate_body(id, when)?.is_truthy(),
+                Some(when) => self.is_met(id, when)?,
                 None => true,
             };
             if matches {
                 self.finish_with(id, output, Some(*flow));
                 return Ok(());
             }
+        }
+
+        let activation = self.activation(id)?;
+        let next = Flow::Jump(activation.place + 1);
+        let goes_on = self.workflow.tasks[activation.task].then == Flow::Continue;
+        if self.is_strict() && goes_on && plan.cases.iter().any(|(_, flow)| *flow == next) {
+            return Err(fault::expression(
+                "no case matches, and the next task belongs to one of them; add a case without `when` that says what to do",
+            ));
         }
         self.finish(id, output);
         Ok(())

@@ -28,11 +28,19 @@ pub(in super::super) struct Tool {
 
 pub(super) fn compile(builder: &mut Builder<'_>, pointer: &str, call: &ToolCall) -> Option<Tool> {
     let server = builder.workflow.document.fleet.tool_server(&call.server);
+    let argument = |(name, value): (&String, &serde_json::Value)| {
+        let template = match call.place_of(name, builder.workflow) {
+            Some(place) => builder.placed(pointer, value, place),
+            None => builder.value(pointer, value),
+        };
+        Some((name.clone(), template?))
+    };
+    let arguments = Template::Object(call.arguments.iter().map(argument).collect::<Option<_>>()?);
     Some(Tool {
         transport: optional(server.transport.as_ref(), |transport| compile_transport(builder, pointer, transport))?,
         server,
         tool: call.tool.clone(),
-        arguments: builder.value(pointer, &call.arguments.clone().into())?,
+        arguments,
         fail_on_warnings: call.fail_on_warnings.clone(),
     })
 }

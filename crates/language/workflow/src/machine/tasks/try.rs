@@ -176,7 +176,7 @@ impl Machine {
     /// Adds to `error` why the rule for repetition has overruled the `catch`, if it does.
     fn decide(&mut self, id: ActivationId, plan: &Try, error: &mut ErrorObject) -> Result<Decision, ErrorObject> {
         let holds = |machine: &Self, template: &Option<Template>| match template {
-            Some(template) => machine.evaluate_body(id, template).map(|value| Some(value.is_truthy())),
+            Some(template) => machine.is_met(id, template).map(Some),
             None => Ok(None),
         };
         if !plan.admits(error)

@@ -1,0 +1,244 @@
+//! Strict evaluation: an expression gives the value that jq gives, or an error.
+//!
+//! jq goes on after most mistakes: a missing member is `null`, `null > 1000` is false, and `"20" * 3` is a text. Here each such
+//! step is a [`Mistake`], which ends the evaluation. No `try` or `?` catches it, because the result would then differ from jq's.
+//!
+//! The arithmetic operators check their own operands. Comparisons and texts cannot, because jaq's library compares values of all
+//! types on purpose. So [`checked`] rewrites them in the terms of an author.
+
+mod explanation;
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
+
+use jaq_core::Cv;
+use jaq_core::load::lex::StrPart;
+use jaq_core::load::parse::{BinaryOp, Term};
+use jaq_core::native::{Fun, bome, run, v};
+use jaq_core::ops::{Cmp, Math};
+use jaq_core::path::{Opt, Part, Path};
+
+pub(crate) use self::explanation::DATA_SOURCE;
+pub use self::explanation::member_path;
+pub(super) use self::explanation::{Lookups, explain, note_null};
+use super::arithmetic::{Error, ValR};
+use super::long_integers::is_beyond_integers;
+use super::meter::{self, Limit};
+use super::natives::Kind;
+use super::results::{self, Results, plain_text};
+use super::val::Val;
+
+type Tree<'s> = Term<&'s str>;
+
+/// The function that passes on a value which a text can hold. No author can write the names of these functions.
+pub(super) const FOR_TEXT: &str = "text!";
+/// The same for the items of a list.
+const ITEMS_FOR_TEXT: &str = "texts!";
+
+/// The functions that turn their input into text, and would write `null`.
+const TEXT_FUNCTIONS: [&str; 7] = ["tostring", "@text", "@uri", "@sh", "@html", "@base64", "@base64d"];
+
+/// A step after which jq would go on.
+#[derive(Clone, Debug)]
+pub(super) enum Mistake {
+    /// Arithmetic on these operands.
+    Calculation(Val, Val),
+    /// A comparison by order of these operands.
+    Order(Val, Val),
+    /// `==` or `!=` between two missing members.
+    NothingToCompare,
+    NullInText,
+    /// An integer has lost digits.
+    Rounded,
+    SeveralResults,
+    /// A condition has this value.
+    Condition(Val),
+    /// The member that a parameter copies is missing.
+    MissingParameter,
+    /// The member that a filter expects is missing.
+    NothingExpected,
+}
+
+/// What the place of an expression requires of its result.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Demand {
+    /// Nothing.
+    Any,
+    /// It becomes text.
+    Text,
+    /// It decides.
+    Condition,
+    /// It may be `null` to leave something out, but not merely because a member is missing.
+    Parameter,
+    /// It is the value that an event must have. The same holds.
+    Expected,
+}
+
+impl Demand {
+    /// The mistake of giving `value` here. `is_missing` says that the expression is a path to a missing member of a variable or the input.
+    pub(super) fn mistake(self, value: &Val, is_missing: bool) -> Option<Mistake> {
+        match (self, value) {
+            (_, Val::Float(number)) if is_beyond_integers(*number) => Some(Mistake::Rounded),
+            (Self::Text, Val::Null) => Some(Mistake::NullInText),
+            (Self::Parameter, _) if is_missing => Some(Mistake::MissingParameter),
+            (Self::Expected, _) if is_missing => Some(Mistake::NothingExpected),
+            (Self::Condition, Val::Null | Val::Bool(_)) => None,
+            (Self::Condition, _) => Some(Mistake::Condition(value.clone())),
+            _ => None,
+        }
+    }
+}
+
+thread_local! {
+    static IS_STRICT: Cell<bool> = const { Cell::new(false) };
+    static MISTAKE: RefCell<Option<Mistake>> = const { RefCell::new(None) };
+}
+
+/// Runs an evaluation, and also returns its last mistake if it `is_strict`.
+pub(super) fn watching<T>(is_strict: bool, evaluate: impl FnOnce() -> T) -> (T, Option<Mistake>) {
+    IS_STRICT.set(is_strict);
+    let result = evaluate();
+    IS_STRICT.set(false);
+    (result, MISTAKE.take())
+}
+
+/// Whether this evaluation is strict.
+pub(super) fn is_strict() -> bool {
+    IS_STRICT.get()
+}
+
+/// Ends a strict evaluation with `mistake`.
+pub(super) fn refuse(mistake: Mistake) -> Result<(), Error> {
+    if !is_strict() {
+        return Ok(());
+    }
+    // After a limit, values are replaced by `null`, which is not the author's mistake.
+    if meter::reached().is_none() {
+        MISTAKE.set(Some(mistake));
+    }
+    Err(meter::stop(Limit::Mistake).into())
+}
+
+/// Refuses the operands on which only jq's tolerance gives a result. `null` may begin a list or an object.
+pub(super) fn check_operands(left: &Val, operator: Math, right: &Val) -> Result<(), Error> {
+    let is_tolerated = match (operator, left, right) {
+        (Math::Add, Val::Null, other) | (Math::Add, other, Val::Null) => !matches!(other, Val::Arr(_) | Val::Obj(_)),
+        (Math::Mul, Val::Str(_), other) | (Math::Mul, other, Val::Str(_)) => other.as_float().is_some(),
+        _ => false,
+    };
+    if is_tolerated { refuse(Mistake::Calculation(left.clone(), right.clone())) } else { Ok(()) }
+}
+
+/// Notes operands that jq refuses too, so that their error can be explained if it ends the evaluation.
+pub(super) fn note_refused(left: &Val, right: &Val) {
+    if is_strict() && meter::reached().is_none() && !have_one_type(left, right) {
+        MISTAKE.set(Some(Mistake::Calculation(left.clone(), right.clone())));
+    }
+}
+
+/// Refuses an integer that has lost digits as it was read from a text. Other evaluations only warn.
+pub(super) fn check_rounding(has_rounded: bool) -> Result<(), Error> {
+    if has_rounded {
+        refuse(Mistake::Rounded)?;
+    }
+    meter::note_rounding(has_rounded);
+    Ok(())
+}
+
+fn have_one_type(left: &Val, right: &Val) -> bool {
+    left.kind() == right.kind() && !matches!(left, Val::Null)
+}
+
+/// `term` with the checks of its top. The terms inside it already have theirs. `called` gets the functions that this adds.
+pub(super) fn checked<'s>(term: Tree<'s>, called: &mut BTreeSet<(&'s str, usize)>) -> Tree<'s> {
+    let mut call = |name: &'s str, arguments: Vec<Tree<'s>>| {
+        called.insert((name, arguments.len()));
+        Term::Call(name, arguments)
+    };
+    let pipe = |left, right| Term::BinOp(Box::new(left), BinaryOp::Pipe(None), Box::new(right));
+    match term {
+        Term::BinOp(left, BinaryOp::Cmp(operator @ (Cmp::Eq | Cmp::Ne)), right) => {
+            match (member_of(&left), member_of(&right)) {
+                (Some(left), Some(right)) => call(name_of(operator), left.into_iter().chain(right).collect()),
+                _ => Term::BinOp(left, BinaryOp::Cmp(operator), right),
+            }
+        }
+        Term::BinOp(left, BinaryOp::Cmp(operator), right) => call(name_of(operator), vec![*left, *right]),
+        Term::Str(format, parts) if format.is_none_or(|format| TEXT_FUNCTIONS.contains(&format)) => {
+            let parts = parts.into_iter().map(|part| match part {
+                StrPart::Term(inner) => StrPart::Term(pipe(inner, call(FOR_TEXT, Vec::new()))),
+                plain => plain,
+            });
+            Term::Str(format, parts.collect())
+        }
+        Term::Call(name, _) if TEXT_FUNCTIONS.contains(&name) => pipe(call(FOR_TEXT, Vec::new()), term),
+        Term::Call("join", _) => pipe(call(ITEMS_FOR_TEXT, Vec::new()), term),
+        term => term,
+    }
+}
+
+fn name_of(operator: Cmp) -> &'static str {
+    match operator {
+        Cmp::Lt => "<!",
+        Cmp::Le => "<=!",
+        Cmp::Gt => ">!",
+        Cmp::Ge => ">=!",
+        Cmp::Eq => "==!",
+        Cmp::Ne => "!=!",
+    }
+}
+
+/// The object and the key of a path that has one result and ends with a literal key.
+fn member_of<'s>(term: &Tree<'s>) -> Option<[Tree<'s>; 2]> {
+    let Term::Path(head, Path(parts)) = term else { return None };
+    let ((Part::Index(key), Opt::Essential), before) = parts.split_last()? else { return None };
+    let is_plain = plain_text(key).is_some() && results::of(term) == Results::One;
+    is_plain.then(|| [Term::Path(head.clone(), Path(before.to_vec())), key.clone()])
+}
+
+/// The functions that [`checked`] calls.
+pub(super) fn functions() -> [Fun<Kind>; 8] {
+    [
+        run((name_of(Cmp::Lt), v(2), |cv| bome(by_order(cv, Cmp::Lt)))),
+        run((name_of(Cmp::Le), v(2), |cv| bome(by_order(cv, Cmp::Le)))),
+        run((name_of(Cmp::Gt), v(2), |cv| bome(by_order(cv, Cmp::Gt)))),
+        run((name_of(Cmp::Ge), v(2), |cv| bome(by_order(cv, Cmp::Ge)))),
+        run((name_of(Cmp::Eq), v(4), |cv| bome(by_members(cv, Cmp::Eq)))),
+        run((name_of(Cmp::Ne), v(4), |cv| bome(by_members(cv, Cmp::Ne)))),
+        run((FOR_TEXT, v(0), |cv| bome(check_for_text(&cv.1).map(|()| cv.1)))),
+        run((ITEMS_FOR_TEXT, v(0), |cv| bome(check_items_for_text(&cv.1).map(|()| cv.1)))),
+    ]
+}
+
+fn by_order(mut cv: Cv<'_, Kind>, operator: Cmp) -> ValR {
+    let right = cv.0.pop_var();
+    let left = cv.0.pop_var();
+    if !have_one_type(&left, &right) {
+        refuse(Mistake::Order(left.clone(), right.clone()))?;
+    }
+    Ok(Val::Bool(operator.run(&left, &right)))
+}
+
+fn by_members(mut cv: Cv<'_, Kind>, operator: Cmp) -> ValR {
+    let mut member = || {
+        let key = cv.0.pop_var();
+        let object = cv.0.pop_var();
+        let is_missing = key.as_text().and_then(|key| object.get(key)).is_none();
+        object.index_by(&key).map(|value| (value, is_missing))
+    };
+    let (right, lacks_right) = member()?;
+    let (left, lacks_left) = member()?;
+    if lacks_left && lacks_right {
+        refuse(Mistake::NothingToCompare)?;
+    }
+    Ok(Val::Bool(operator.run(&left, &right)))
+}
+
+fn check_for_text(value: &Val) -> Result<(), Error> {
+    Demand::Text.mistake(value, false).map_or(Ok(()), refuse)
+}
+
+fn check_items_for_text(value: &Val) -> Result<(), Error> {
+    let members = value.as_members().into_iter().flatten().map(|(_, member)| member);
+    value.as_items().into_iter().flatten().chain(members).try_for_each(check_for_text)
+}
