@@ -14,6 +14,12 @@ fn operations_agree_with_the_types_of_openai() {
 }
 
 #[test]
+#[ignore = "needs root and the packages of .ci/install"]
+fn operations_follow_the_rules_of_each_provider() {
+    run_isolated("tests/models", &["test_providers", "test_ollama"]);
+}
+
+#[test]
 #[ignore = "slow: needs root and micromamba, and installs llama.cpp and a model"]
 fn operations_work_with_llama_cpp() {
     let installation = Output::from(Command::new("tests/models/install").output().expect("bash can be started"));

@@ -50,8 +50,8 @@ class Recipes(RecipeCase):
         self.slack = self.start(Slack(self.start(Storage())))
         return {"url": f"{self.slack.url}/api"}
 
-    def start_model(self, data, **members: object):
-        self.model = self.start(Api(completion(data, **members)))
+    def start_model(self, data):
+        self.model = self.start(Api(completion(data)))
         return self.model.settings | {"model": "small"}
 
     def start_mail(self):
@@ -116,8 +116,7 @@ class Recipes(RecipeCase):
 
     def test_invoice_form(self):
         invoice = {"supplier": "Example Lamps Ltd", "number": "2031", "total": 1250, "currency": "EUR"}
-        # This count shows that the server has shortened the prompt.
-        model = self.start_model(invoice | {"isInvoice": True}, usage={"prompt_tokens": 3, "completion_tokens": 9})
+        model = self.start_model(invoice | {"isInvoice": True})
         self.deploy("invoice-form", {"file": self.folder / "invoices.xlsx"}, llm=model)
         for _ in range(4):
             self.send_form({"email": "ada@example.com"}, invoice=INVOICE.read_bytes())
@@ -125,8 +124,13 @@ class Recipes(RecipeCase):
         jobs = [self.next_job() for _ in range(4)]
         self.assert_like_its_test(jobs[0])
         self.assertIn(b"1,250.00", self.model.requests[0].body)
-        for text in ["Supplier", "Example Lamps Ltd", "ada@example.com", "read only 3 tokens", *pluck(jobs, "jobId")]:
+        for text in ["Supplier", "Example Lamps Ltd", "ada@example.com", *pluck(jobs, "jobId")]:
             self.assertIn(text, workbook_text((self.folder / "invoices.xlsx").read_bytes()))
+
+        # This count shows that the server has shortened the prompt.
+        self.model.reply = completion(invoice, usage={"prompt_tokens": 3, "completion_tokens": 9})
+        self.send_form({"email": "ada@example.com"}, invoice=INVOICE.read_bytes())
+        self.assertIn("read only 3 tokens", self.next_job("failed")["reason"])
 
     def test_import_rows(self):
         api = self.start(Api(Reply({"id": 7})))

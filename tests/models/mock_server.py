@@ -48,11 +48,15 @@ def judge(request):
 
 
 class Handler(BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.reply(*self.server.answer(self.path, None))
+
     def do_POST(self):
         self.server.requests.append(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
         self.server.authorization = self.headers["Authorization"]
-        status, content = self.server.responses.pop(0) if self.path == "/v1/chat/completions" else (404, "")
+        self.reply(*self.server.answer(self.path, self.server.requests[-1]))
 
+    def reply(self, status, content):
         is_page = isinstance(content, str)
         body = (content if is_page else json.dumps(content)).encode()
         self.send_response(status)
@@ -67,11 +71,15 @@ class Handler(BaseHTTPRequestHandler):
 
 
 class MockServer(HTTPServer):
-    def __init__(self):
-        super().__init__(("127.0.0.1", 0), Handler)
+    def __init__(self, port=0):
+        super().__init__(("127.0.0.1", port), Handler)
         self.responses = []
         self.requests = []
         self.authorization = None
 
     def respond(self, content, status=200):
         self.responses.append((status, content))
+
+    def answer(self, path, request):
+        """The status and the content for a request."""
+        return self.responses.pop(0) if path == "/v1/chat/completions" else (404, "")

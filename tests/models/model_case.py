@@ -4,6 +4,7 @@ import json
 import os
 import subprocess
 import tempfile
+import threading
 import unittest
 from pathlib import Path
 
@@ -20,11 +21,29 @@ CONVERSATION = [
 
 class ModelCase(unittest.TestCase):
     # The port of the model's server on loopback.
-    port: int
+    port = 0
 
     def setUp(self):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.connection = {"type": "llm", "url": f"http://127.0.0.1:{self.port}/v1", "secret": KEY, "model": "small"}
+
+    def serve(self, server):
+        """Starts a mock, and points the connection at it."""
+        self.server = self.enterContext(server)
+        threading.Thread(target=server.serve_forever, args=[0.01]).start()
+        self.addCleanup(server.shutdown)
+        self.port = server.server_port
+        self.connection["url"] = f"http://127.0.0.1:{self.port}/v1"
+
+    def run_agent(self, **arguments):
+        """The output of an agent with the tool `pay`."""
+        arguments |= {"connection": "local", "prompt": "Pay.", "tools": [{"function": "pay", "description": "Pays."}]}
+        workflow = {
+            "document": {"dsl": "1.0.3", "namespace": "test", "name": "model", "version": "1.0.0"},
+            "use": {"functions": {"pay": {"input": {"schema": {"document": INVOICE}}, "set": {"paid": True}}}},
+            "do": [{"clerk": {"call": "llm.agent", "with": arguments}}],
+        }
+        return self.run_workflow(json.dumps(workflow), {})
 
     def run_workflow(self, source, data):
         """The output of a workflow that uses the connection `local`."""

@@ -1,8 +1,6 @@
 """The requests of each operation, and the replies that public bug reports describe for compatible servers."""
 
 import base64
-import json
-import threading
 
 from mock_server import MockServer, completion, irregular, judge
 from model_case import CALL, CONVERSATION, INVOICE, KEY, TOOLS, ModelCase
@@ -12,11 +10,8 @@ FACTS = {"model": "small-1", "usage": {"input": 90, "output": 7}}
 
 class MockTest(ModelCase):
     def setUp(self):
-        self.server = self.enterContext(MockServer())
-        threading.Thread(target=self.server.serve_forever, args=[0.01]).start()
-        self.addCleanup(self.server.shutdown)
-        self.port = self.server.server_port
         super().setUp()
+        self.serve(MockServer())
 
     def tearDown(self):
         self.assertEqual(self.server.responses, [])
@@ -30,7 +25,7 @@ class MockTest(ModelCase):
                 judge({"model": "small", "messages": CONVERSATION, **mistake})
 
     def test_ask_keeps_text_unchanged(self):
-        text = ' ${ .secret } {model} "ä" <think>a</think>\n'
+        text = ' ${ .secret } {model} "ä" <think>\n'
         self.server.respond(completion(text))
         self.assertEqual(self.call("ask", prompt=text), {"text": text, **FACTS})
 
@@ -120,19 +115,15 @@ class MockTest(ModelCase):
 
     def test_agent_sends_reasoning_and_signatures_back(self):
         call = CALL | {"extra_content": {"google": {"thought_signature": "a"}}}
-        self.server.respond(irregular(None, "tool_calls", tool_calls=[call], reasoning_content="It is due."))
-        self.server.respond(completion("Paid."))
-        arguments = {"connection": "local", "prompt": "Pay.", "tools": [{"function": "pay", "description": "Pays."}]}
-        workflow = {
-            "document": {"dsl": "1.0.3", "namespace": "test", "name": "model", "version": "1.0.0"},
-            "use": {"functions": {"pay": {"input": {"schema": {"document": INVOICE}}, "set": {"paid": True}}}},
-            "do": [{"clerk": {"call": "llm.agent", "with": arguments}}],
-        }
-        self.run_workflow(json.dumps(workflow), {})
+        details = [{"type": "reasoning.encrypted", "data": "signature", "id": "call_1", "format": None}]
+        reasoning = {"reasoning_content": "It is due.", "reasoning_details": details}
+        self.server.respond(irregular(None, "tool_calls", tool_calls=[call], **reasoning))
+        self.server.respond(completion("I have paid.\n</think>\n\nPaid."))
+        self.assertEqual(self.run_agent()["text"], "Paid.")
 
-        # The types of OpenAI lack these two members, and judge the rest.
+        # The types of OpenAI lack these members, and judge the rest.
         message = self.server.requests[1]["messages"][1]
-        self.assertEqual(message.pop("reasoning_content"), "It is due.")
+        self.assertEqual({name: message.pop(name, None) for name in reasoning}, reasoning)
         self.assertEqual(message["tool_calls"][0].pop("extra_content"), call["extra_content"])
 
     def test_irregular_tool_calls_get_ids_and_arguments(self):
@@ -166,6 +157,8 @@ class MockTest(ModelCase):
             (400, {"object": "error", "message": "too long"}, "too long", 400),
             (400, {"error": {"code": "content_filter", "message": "policy"}}, "blocked the prompt: policy", 400),
             (400, "bad syntax", "bad syntax", 400),
+            (400, [{"error": {"code": 400, "message": "no such field"}}], "request: no such field", 400),
+            (422, {"error": {"message": "wrong type"}}, "wrong type", 422),
             (404, {"error": "unknown model"}, "unknown model", 404),
             (429, {"error": {"code": "insufficient_quota", "message": "no budget"}}, "no budget", 402),
             (200, {"error": {"code": 402, "message": "no credits"}}, "no credits", 402),
@@ -184,13 +177,57 @@ class MockTest(ModelCase):
             self.server.respond({**completion("Yes"), "usage": usage})
             self.assertEqual(self.call("ask", prompt="Well?"), {"text": "Yes", "model": "small-1", "usage": None})
 
-    def test_doubtful_reply_has_warnings(self):
-        self.server.respond(irregular("Yes", None))
-        warnings = self.call("ask", prompt="word " * 10_000)["warningDetails"]
-        self.assertEqual([warning["kind"] for warning in warnings], ["incomplete", "unconfirmed"])
+    def test_prompt_with_fewer_tokens_than_words_is_an_error(self):
+        self.server.respond(completion("Yes"))
+        self.assert_fails("only 90 tokens of a prompt with 91 words", "ask", prompt="word " * 91)
 
-    def test_full_context_of_ollama_has_a_warning(self):
-        for tokens, has_warning in [(4096, True), (4000, False)]:
-            usage = {"prompt_tokens": tokens, "completion_tokens": 1}
-            self.server.respond({**completion("Yes"), "usage": usage, "system_fingerprint": "fp_ollama"})
-            self.assertEqual("warnings" in self.call("ask", prompt="word " * 3_500), has_warning)
+    def test_round_or_cached_count_of_tokens_is_no_error(self):
+        for usage in [{"prompt_tokens": 4096}, {"prompt_tokens": 5, "cache_read_input_tokens": 4000}]:
+            self.server.respond(completion("Yes") | {"usage": usage | {"completion_tokens": 1}})
+            self.assertEqual(set(self.call("ask", prompt="word " * 3_500)), {"text", "model", "usage"})
+
+    def test_reply_without_a_reason_must_be_whole_json(self):
+        self.server.respond(irregular("It is", None))
+        self.assert_fails("whether the reply is complete", "ask", prompt="Well?")
+        self.server.respond(irregular('{"total": 42}', None))
+        self.assertEqual(self.call("extract", prompt="42 EUR", schema=INVOICE), {"data": {"total": 42}, **FACTS})
+
+    def test_reasoning_is_not_the_answer(self):
+        for reasoning in ["It is 40%.\n</think>\n\n", "<thought>It is 40%.</thought>", "[THINK]It is 40%.[/THINK]"]:
+            self.server.respond(completion(f"{reasoning}We offer 5%."))
+            self.assertEqual(self.call("ask", prompt="Well?")["text"], "We offer 5%.")
+
+        self.server.respond(completion('It is a bill.\n</think>\n\n{"label": "bill"}'))
+        self.assertEqual(self.call("classify", prompt="42 EUR", labels=["bill", "other"])["label"], "bill")
+
+    def test_reasoning_without_a_certain_end_is_an_error(self):
+        for prompt, text in [
+            ("Well?", "<think>A </think> is quoted. It is 40%.</think>We offer 5%."),
+            ("Well?", "A <think> is quoted. It is 40%.</think>We offer 5%."),
+            ("Well?", "<|channel|>analysis<|message|>It is 40%."),
+            ("Translate: vor </think> nach", "before </think> after"),
+        ]:
+            with self.subTest(text):
+                self.server.respond(completion(text))
+                self.assertNotIn("40%", self.assert_fails("cannot be told from", "ask", prompt=prompt)["detail"])
+
+    def test_tag_inside_json_is_data(self):
+        self.server.respond(completion('{"total": 1, "note": "</think>"}'))
+        self.assertEqual(self.call("extract", prompt="</think>", schema=INVOICE)["data"]["note"], "</think>")
+
+    def test_task_overrides_the_extra_body_of_its_connection(self):
+        self.connection["extraBody"] = '{"seed": 1, "top_p": 0.5, "temperature": 1, "metadata": {"a": "b"}}'
+        self.server.respond(completion("Yes"))
+        self.call("ask", prompt="Well?", temperature=0, extraBody={"seed": 2, "top_p": None, "metadata": {"c": "d"}})
+
+        [request] = self.server.requests
+        added = {name: value for name, value in request.items() if name not in ["model", "messages", "stream"]}
+        self.assertEqual(added, {"seed": 2, "temperature": 0, "metadata": {"a": "b", "c": "d"}})
+
+    def test_wrong_settings_send_nothing(self):
+        self.assert_fails("cannot have `stream`", "ask", prompt="Well?", extraBody={"stream": True})
+        self.connection["extraBody"] = "seed=1"
+        self.assert_fails("must be a JSON object", "ask", prompt="Well?")
+        self.connection["api"] = "olama"
+        self.assert_fails("must be ollama or openai", "ask", prompt="Well?")
+        self.assertEqual(self.server.requests, [])
