@@ -2,6 +2,7 @@
 
 use fleet_workflow::dsl::json_schema;
 use fleet_workflow::{Problem, Severity, parse};
+use serde_json::{Value, json};
 
 use crate::mutation::{Numbers, Parts, documents, mutate};
 
@@ -45,4 +46,22 @@ fn schema_accepts_valid_files_and_refuses_wrong_keys() {
         }
     }
     assert!(accepted > documents.len() && refused > documents.len(), "{accepted} accepted, {refused} refused");
+}
+
+#[test]
+fn schema_offers_the_agent_and_knows_its_keys() {
+    let schema = json_schema::workflow(Vec::new());
+    let offered = &schema["definitions"]["task"]["properties"]["call"]["anyOf"][0]["enum"];
+    assert!(offered.as_array().unwrap().contains(&json!("llm.agent")));
+
+    let validator = jsonschema::options().offline().build(&schema).unwrap();
+    let accepts = |tool: Value| {
+        let document = json!({ "dsl": "1.0.3", "namespace": "a", "name": "b", "version": "1.0.0" });
+        let with = json!({ "connection": "model", "prompt": "Pay.", "maxSteps": "${ .steps }", "tools": [tool] });
+        validator.is_valid(&json!({ "document": document, "do": [{ "clerk": { "call": "llm.agent", "with": with } }] }))
+    };
+    assert!(accepts(json!({ "function": "pay", "description": "Pays.", "approval": true })));
+    assert!(accepts(json!({ "function": "pay", "description": "Pays.", "approval": { "by": "finance" } })));
+    assert!(!accepts(json!({ "function": "pay", "description": "Pays.", "approve": true })));
+    assert!(!accepts(json!({ "function": "pay" })));
 }

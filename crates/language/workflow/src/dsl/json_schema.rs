@@ -12,6 +12,7 @@ use serde_json::{Map, Value, json};
 
 use self::explorer::{Explorer, Spot, reference};
 use super::call::BUILT_IN;
+use super::call::agent::AGENT;
 use super::call::connection::{CONNECTED_SERVERS, CONNECTION, LOGIN_ARGUMENTS};
 use super::call::graph::GRAPH;
 use super::call::playbook::FUNCTIONS_SERVER;
@@ -89,7 +90,7 @@ fn task(explorer: &mut Explorer, spot: &Spot, functions: &[Function]) -> Value {
     properties.insert("with".to_owned(), help::added(json!({ "type": "object" }), TASK, "with"));
     dependencies.insert("with".to_owned(), json!(["call"]));
     let mut calls = Vec::new();
-    for name in BUILT_IN.into_iter().filter(|name| *name != GRAPH) {
+    for name in BUILT_IN.into_iter().filter(|name| *name != GRAPH).chain([AGENT]) {
         calls.push(arguments_of(name, explorer.field(spot, name, "with", &json!({ "call": name })), true));
     }
     for Function { call, description, arguments } in functions {
@@ -114,6 +115,7 @@ fn task(explorer: &mut Explorer, spot: &Spot, functions: &[Function]) -> Value {
 /// The schema of `call`: a known name, or any other one that does not look like a standard tool or a built-in function.
 fn call(functions: &[Function]) -> Value {
     let mut names: Vec<&str> = BUILT_IN.to_vec();
+    names.push(AGENT);
     names.extend(functions.iter().map(|function| function.call.as_str()).filter(|name| !BUILT_IN.contains(name)));
     let reserved = format!(r"^(({})\.|{FUNCTIONS_SERVER})[^@:]*$", STANDARD_SERVERS.join("|"));
     json!({ "type": "string", "anyOf": [{ "enum": names }, { "not": { "pattern": reserved } }] })

@@ -83,6 +83,15 @@ const HELP: &[(&str, &str, &str)] = &[
     ("with-of-call-approval", "form", "The JSON Schema of the data that the approver enters."),
     ("with-of-call-approval", "escalate", "The approvers that are asked next, in order."),
     ("with-of-call-approval", "remind", "The interval of reminders."),
+    ("with-of-call-llm-agent", "connection", "The name of a connection of the type llm."),
+    ("with-of-call-llm-agent", "prompt", "The task for the model."),
+    ("with-of-call-llm-agent", "tools", "The functions that the model may call."),
+    ("with-of-call-llm-agent", "maxSteps", "The most calls of the model. The default is 10."),
+    ("with-of-call-llm-agent", "maxTokens", "The most tokens of all calls together. The default is 100,000."),
+    ("tool-of-agent", "function", "A name in `use.functions`."),
+    ("tool-of-agent", "description", "Tells the model what the function does."),
+    ("tool-of-agent", "approval", "Whether a person must approve each call: true, or the settings of the approval."),
+    ("tool-of-agent", "repeatable", "Whether an equal call runs again after the first one has changed something."),
     ("with-of-call-log", "message", "The line for the job's log."),
 ];
 
