@@ -92,6 +92,8 @@ pub(crate) enum Feature {
     NamedHosts,
     /// `raw`, and `metadata.fleet.strict`.
     Values,
+    /// `extraBody` of an agent.
+    AgentOptions,
 }
 
 impl Feature {
@@ -126,7 +128,7 @@ impl Feature {
             | Self::Collect
             | Self::Platforms
             | Self::ExactJqFunctions => 10,
-            Self::Repetition | Self::Folders | Self::NamedHosts | Self::Values => 11,
+            Self::Repetition | Self::Folders | Self::NamedHosts | Self::Values | Self::AgentOptions => 11,
         }
     }
 }

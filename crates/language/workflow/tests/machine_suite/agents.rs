@@ -179,6 +179,20 @@ fn error_of_a_tool_is_not_left_to_the_model() {
 }
 
 #[test]
+fn extra_body_goes_into_each_request() {
+    let with_seed = AGENT.replace("connection: model", "connection: model\n        extraBody: {seed: '${ .seed }'}");
+    for (file, expected) in [(AGENT, None), (with_seed.as_str(), Some(json!({"seed": 7})))] {
+        let run = run(&compile(file), &json!({"seed": 7, "turns": [[call("hours", &json!({}))]]}), web);
+        let extra_body = |command: &Command| {
+            let Command::Start { effect, .. } = command else { return None };
+            let Effect::Tool(request) = effect.without_secrets() else { return None };
+            Some(request.arguments.public().get("extraBody").cloned())
+        };
+        assert_eq!(run.commands.iter().filter_map(extra_body).collect::<Vec<_>>(), vec![expected; 2]);
+    }
+}
+
+#[test]
 fn limits_end_the_agent_before_further_tools() {
     let turns = json!([[call("hours", &json!({}))], [pay("ada")]]);
     for (limit, value) in [("maxSteps", 2), ("maxTokens", 150)] {

@@ -24,7 +24,9 @@ use crate::source::{self, Position};
 pub const AGENT: &str = "llm.agent";
 /// In the metadata of the generated task for a tool that runs once for equal arguments.
 pub(crate) const SINGLE_CALL: &str = "agentRunsItOnce";
-const OPTIONAL_ARGUMENTS: [&str; 6] = ["system", "images", "model", "temperature", "maxSteps", "maxTokens"];
+const OPTIONAL_ARGUMENTS: [&str; 7] = ["system", "images", "model", "temperature", "maxSteps", "maxTokens", EXTRA];
+/// The argument with further members of each request to the model.
+const EXTRA: &str = "extraBody";
 /// The approval's description is missing here, because it shows the arguments.
 const APPROVAL_SETTINGS: [&str; 5] = ["title", "by", "within", "escalate", "remind"];
 const TOOLS_MAX: usize = 64;
@@ -37,6 +39,7 @@ pub(crate) struct Agent {
     position: Position,
     connection: String,
     has_images: bool,
+    has_extra_body: bool,
     tools: Vec<Tool>,
 }
 
@@ -60,6 +63,10 @@ pub(super) fn read(task: &mut Fields<'_>, reader: &mut Reader) -> Option<Functio
         let tools = fields.required("tools", reader, |place, reader| list(place, reader, read_tool));
         let mut arguments = given(&mut fields, &OPTIONAL_ARGUMENTS, reader);
         fields.finish(what, reader);
+        let has_extra_body = arguments.contains_key(EXTRA);
+        if has_extra_body {
+            reader.requires_interpreter(Feature::AgentOptions);
+        }
 
         arguments.insert("prompt".to_owned(), prompt?.into());
         let has_approval = tools.iter().flatten().any(|tool| tool.approval.is_some());
@@ -74,6 +81,7 @@ pub(super) fn read(task: &mut Fields<'_>, reader: &mut Reader) -> Option<Functio
             position: place.node.position,
             connection: connection?,
             has_images: arguments.contains_key("images"),
+            has_extra_body,
             tools: tools?,
         });
         Some(FunctionCall { function, arguments: Some(arguments) })

@@ -7,7 +7,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Agent, SINGLE_CALL, Tool, defaults};
+use super::{Agent, EXTRA, SINGLE_CALL, Tool, defaults};
 use crate::machine::event::ErrorObject;
 
 const START: &str = r#"${ {maxSteps: 10, maxTokens: 100000} + with_entries(select(.value != null)) + {
@@ -55,6 +55,10 @@ pub(super) fn function(name: &str, agent: &Agent, schemas: &[Value], calls: &str
     // With this argument, the job needs the robot's files.
     if agent.has_images {
         request["images"] = json!("${ .images }");
+    }
+    // Without it, the request stays as the journals of earlier jobs have it.
+    if agent.has_extra_body {
+        request[EXTRA] = json!("${ .extraBody }");
     }
     let model = task("model", json!({ "call": "llm.chat", "with": request }));
 
