@@ -92,7 +92,7 @@ pub(crate) enum Feature {
     NamedHosts,
     /// `raw`, and `metadata.fleet.strict`.
     Values,
-    /// `extraBody` of an agent.
+    /// `extraBody` of an agent, and `reportErrors` of its tools.
     AgentOptions,
 }
 

@@ -179,6 +179,22 @@ fn error_of_a_tool_is_not_left_to_the_model() {
 }
 
 #[test]
+fn model_learns_only_of_a_certain_failure_and_only_if_asked() {
+    for (reports, status, is_told) in [(true, 404, true), (false, 404, false), (true, 408, false), (true, 504, false)] {
+        let request = format!("call: http, with: {{method: post, endpoint: 'http://bank/status/{status}'}}");
+        let tool = format!("function: hours, reportErrors: {reports}");
+        let file = AGENT.replace(r#"set: '${ "9 to 5" }'"#, &request).replace("function: hours", &tool);
+        let result = run(&compile(&file), &json!({"turns": [[call("hours", &json!({}))]]}), web).result();
+
+        assert_eq!(result.is_ok(), is_told, "{reports} {status}: {result:?}");
+        if let Ok(output) = result {
+            let told = r#"{"error":"The tool has failed with the status 404: it failed"}"#;
+            assert_eq!(output["messages"][2]["content"], told);
+        }
+    }
+}
+
+#[test]
 fn extra_body_goes_into_each_request() {
     let with_seed = AGENT.replace("connection: model", "connection: model\n        extraBody: {seed: '${ .seed }'}");
     for (file, expected) in [(AGENT, None), (with_seed.as_str(), Some(json!({"seed": 7})))] {

@@ -51,6 +51,8 @@ struct Tool {
     approval: Option<Map<String, Value>>,
     /// Whether it runs again for equal arguments, even if it has changed something.
     is_repeatable: bool,
+    /// Whether the model learns of its certain failures. Otherwise they fail the agent.
+    reports_errors: bool,
 }
 
 pub(super) fn read(task: &mut Fields<'_>, reader: &mut Reader) -> Option<FunctionCall> {
@@ -110,12 +112,17 @@ fn read_tool(place: &Place<'_>, reader: &mut Reader) -> Option<Tool> {
         reader.requires_interpreter(Feature::Repetition);
         boolean(place, reader)
     });
+    let reports_errors = fields.optional("reportErrors", reader, |place, reader| {
+        reader.requires_interpreter(Feature::AgentOptions);
+        boolean(place, reader)
+    });
     fields.finish(what, reader);
     Some(Tool {
         function: function?,
         description: description?,
         approval,
         is_repeatable: is_repeatable.unwrap_or_default(),
+        reports_errors: reports_errors.unwrap_or_default(),
     })
 }
 

@@ -92,6 +92,7 @@ const HELP: &[(&str, &str, &str)] = &[
     ("tool-of-agent", "description", "Tells the model what the function does."),
     ("tool-of-agent", "approval", "Whether a person must approve each call: true, or the settings of the approval."),
     ("tool-of-agent", "repeatable", "Whether an equal call runs again after the first one has changed something."),
+    ("tool-of-agent", "reportErrors", "Whether the model learns of a refusal, such as a 404. Otherwise that fails the agent."),
     ("with-of-call-log", "message", "The line for the job's log."),
 ];
 

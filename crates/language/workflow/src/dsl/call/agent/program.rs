@@ -1,7 +1,8 @@
 //! The tasks of an agent. Pure. Their data is the arguments, the `messages` so far, the counts, and the model's last `reply`.
 //!
 //! The model learns of an unknown tool, wrong arguments and a denied approval, because nothing has run then. Any error of a
-//! tool fails the agent: its effect may have happened, and a model must not decide to repeat it.
+//! tool fails the agent: its effect may have happened, and a model must not decide to repeat it. With `reportErrors`, the
+//! model also learns of those errors that leave no such doubt.
 //!
 //! Journals depend on these tasks. After a release, a change needs a new interpreter version.
 
@@ -29,6 +30,13 @@ const ADD_RESULT: &str = r#"(strings // tojson) as $result | $input
 const REFUSAL: &str = r#"${ "The tool has not run: " + (if ($call.arguments | type) == "string"
     then "the arguments are not a valid JSON object: " + ($call.arguments | .[:500])
     else ($error.detail // "denied") | sub("^the output does not fit"; "the arguments do not fit") end) }"#;
+
+/// Whether the model may learn of an error. It is a refusal, and not a timeout (408), a cancellation (499) or the author's mistake.
+const IS_CERTAIN: &str = r#"$error.status >= 400 and $error.status < 499 and $error.status != 408
+    and ($error.type | test("/(lost|expression|configuration)$") | not)"#;
+
+const FAILURE: &str = r#"${ "The tool has failed with the status \($error.status): "
+    + (($error.detail // $error.title // "no reason") | .[:2000]) }"#;
 
 /// The limit that ends the agent before further tools run, or `null`.
 const EXCEEDED: &str = r#"${ if .steps >= .maxSteps then "the model has not finished in \(.steps) steps; raise `maxSteps`"
@@ -129,8 +137,20 @@ fn branch(name: &str, tool: &Tool, schema: &Value) -> Value {
 
     let refusal = task("refuse", json!({ "set": { "error": REFUSAL } }));
     let catch = json!({ "when": "$error.type | test(\"/(validation|authorization)$\")", "do": [refusal] });
-    let run = json!({ "if": ".isAllowed", "input": { "from": "$call.arguments" }, "call": function });
-    let steps = [task("check", json!({ "try": checks, "catch": catch })), task("run", run)];
+    let run = if tool.reports_errors {
+        let report = task("report", json!({ "set": { "error": FAILURE } }));
+        let attempt = json!({
+            "if": ".isAllowed",
+            "input": { "from": "$call.arguments" },
+            "try": [task("run", json!({ "call": function }))],
+            "catch": { "when": IS_CERTAIN, "do": [report] },
+            "metadata": { "fleet": { "catchLost": false } },
+        });
+        task("try", attempt)
+    } else {
+        task("run", json!({ "if": ".isAllowed", "input": { "from": "$call.arguments" }, "call": function }))
+    };
+    let steps = [task("check", json!({ "try": checks, "catch": catch })), run];
     let mut call = json!({ "if": format!("$call.name == {}", json!(function)), "do": steps });
     if !tool.is_repeatable {
         call["metadata"] = json!({ SINGLE_CALL: true });
