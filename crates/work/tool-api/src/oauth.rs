@@ -13,6 +13,8 @@ pub struct Issued {
     pub refresh_token: Option<String>,
     /// How long the access token lasts.
     pub lifetime: Duration,
+    /// The permissions of the tokens, if the provider lists them.
+    pub scope: Option<String>,
 }
 
 /// Why a provider has issued nothing. The texts may be empty, and may repeat a credential.
@@ -46,7 +48,7 @@ pub fn read_tokens(status: u16, body: &[u8], default_lifetime: Duration) -> Resu
     // Some providers send the number as text.
     let seconds = body["expires_in"].as_u64().or_else(|| text("expires_in")?.parse().ok());
     let lifetime = seconds.map_or(default_lifetime, Duration::from_secs);
-    Ok(Issued { access_token, refresh_token: text("refresh_token"), lifetime })
+    Ok(Issued { access_token, refresh_token: text("refresh_token"), lifetime, scope: text("scope") })
 }
 
 /// The page for a browser that returns with `query`. If that has the `state` of this sign-in, `deliver` gets the code or the

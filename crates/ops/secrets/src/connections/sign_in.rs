@@ -6,6 +6,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use fleet_core::{Digest, Error, ErrorKind};
 use fleet_effects::connections::Auth;
+use fleet_effects::oauth::Issued;
 use fleet_protocol::client::until_led;
 use fleet_protocol::pb::v1;
 use reqwest::Url;
@@ -16,6 +17,9 @@ use super::tokens::{Kept, STORED_WITHIN, to_its_end};
 use super::{ConnectionKeeper, check_name, random_text};
 
 const REDIRECT_BYTES_MAX: usize = 2_048;
+/// The starts of the permissions that a person can leave out at Google, which lists the granted ones under the same names.
+/// Other providers rename, merge and omit permissions in their lists, so a difference proves nothing there.
+const OPTIONAL_SCOPES: [&str; 2] = ["https://www.googleapis.com/auth/", "https://mail.google.com/"];
 
 impl ConnectionKeeper {
     pub(super) async fn begin(&self, request: v1::BeginSignInRequest) -> Result<v1::SignInPage, Error> {
@@ -83,6 +87,7 @@ impl ConnectionKeeper {
             return Err(failed("the provider has issued no refresh token, so the sign-in would not last")
                 .with_next_step("Add `offline_access` to `scopes`, or store a permanent token with `auth=bearer`."));
         }
+        require_scopes(known.settings.get("scopes").unwrap_or_default(), &issued)?;
 
         let grant = random_text();
         let store = |record: &mut Record, stored: &mut Confidential| {
@@ -99,6 +104,51 @@ impl ConnectionKeeper {
     }
 }
 
+/// Refuses a sign-in at which the person has withheld some of the `asked` permissions.
+fn require_scopes(asked: &str, issued: &Issued) -> Result<(), Error> {
+    let Some(granted) = &issued.scope else { return Ok(()) };
+    let missing: Vec<&str> = asked
+        .split_whitespace()
+        .filter(|scope| OPTIONAL_SCOPES.iter().any(|start| scope.starts_with(start)))
+        .filter(|scope| !granted.split_whitespace().any(|own| own == *scope))
+        .collect();
+    if missing.is_empty() {
+        return Ok(());
+    }
+    Err(failed(format!("the sign-in has not granted {}", missing.join(", ")))
+        .with_next_step("Sign in again and select all permissions, or create the connection with fewer `scopes`."))
+}
+
 fn failed(message: impl Into<String>) -> Error {
     Error::new(ErrorKind::FailedPrecondition, message)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use fleet_effects::oauth::read_tokens;
+    use serde_json::json;
+
+    use super::*;
+
+    const DRIVE: &str = "https://www.googleapis.com/auth/drive";
+    const SEND: &str = "https://www.googleapis.com/auth/gmail.send";
+
+    fn verdict(asked: &str, granted: Option<&str>) -> Result<(), String> {
+        let body = json!({ "access_token": "a", "scope": granted }).to_string();
+        let Ok(issued) = read_tokens(200, body.as_bytes(), Duration::ZERO) else { panic!("it has a token") };
+        require_scopes(asked, &issued).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn sign_in_names_the_withheld_permissions() {
+        let both = format!("{DRIVE} {SEND}");
+        let message = verdict(&both, Some(DRIVE)).unwrap_err();
+        assert!(message.contains(SEND) && !message.contains(DRIVE), "{message}");
+
+        assert_eq!(verdict(&both, Some(format!("{SEND} openid {DRIVE}").as_str())), Ok(()));
+        assert_eq!(verdict(&both, None), Ok(()));
+        assert_eq!(verdict("offline_access Mail.Read", Some("https://graph.microsoft.com/Mail.Read")), Ok(()));
+    }
 }
