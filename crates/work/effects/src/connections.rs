@@ -144,7 +144,8 @@ impl<'a> Opened<'a> {
     /// Whether a server has refused an access token with `error`. It has then done nothing, and a new token may work.
     pub(crate) fn needs_renewal(&self, error: &ErrorObject) -> bool {
         let refusal = if self.connection.kind == "email" { 403 } else { 401 };
-        error.status == refusal && self.connection.settings.auth().has_tokens()
+        let is_listed = error.response.is_some() && self.connection.settings.renews_on(error.status);
+        (error.status == refusal || is_listed) && self.connection.settings.auth().has_tokens()
     }
 
     pub(crate) async fn renew(&mut self) -> Result<(), ErrorObject> {
@@ -221,6 +222,21 @@ mod tests {
         fn report<'a>(&'a self, _: JobId, _: &'a Connection, _: bool) -> BoxFuture<'a, Result<(), Error>> {
             Box::pin(std::future::ready(Ok(())))
         }
+    }
+
+    #[tokio::test]
+    async fn listed_status_of_a_server_renews_the_token() {
+        let mut mask = Mask::default();
+        let mut opened = Opened::new(&RenewsOnce, JobId::generate(), "crm", &mut mask).await.unwrap();
+        let own = |status: u16| ErrorObject::standard("communication", status, "refused", "no");
+        let of_server = |status: u16| ErrorObject { response: Some(Box::default()), ..own(status) };
+        assert!(!opened.needs_renewal(&of_server(403)));
+
+        opened.connection.settings.0.insert("renewOn".to_owned(), "403 419".to_owned());
+        for (status, expected) in [(401, true), (403, true), (419, true), (404, false)] {
+            assert_eq!(opened.needs_renewal(&of_server(status)), expected, "{status}");
+        }
+        assert!(!opened.needs_renewal(&own(403)));
     }
 
     #[tokio::test]

@@ -34,9 +34,9 @@ Values of auth and their settings:
   path                the secret replaces {secret} in url
   address             the secret is the whole address
   aws                 user (the id of the access key), region
-  oauth               clientId, authorizeUrl, tokenUrl, scopes, tenant, clientAuth (post or basic)
-  client-credentials  clientId, tokenUrl, scopes, tenant, clientAuth
-  service-account     tokenUrl, scopes, subject; the secret is Google's key file
+  oauth               clientId, authorizeUrl, tokenUrl, scopes, tenant, clientAuth (post or basic), renewOn
+  client-credentials  clientId, tokenUrl, scopes, tenant, clientAuth, renewOn
+  service-account     tokenUrl, scopes, subject, renewOn; the secret is Google's key file
   none                there is no secret
 
 Examples:

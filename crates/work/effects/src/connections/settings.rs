@@ -45,6 +45,9 @@ pub enum Auth {
     ServiceAccount,
 }
 
+/// The optional settings of the ways that have a `clientId`.
+const OF_CLIENTS: &[&str] = &["scopes", "tenant", "clientAuth", "renewOn"];
+
 /// Each way with its name, its required settings and its optional ones.
 const WAYS: [(Auth, &str, &[&str], &[&str]); 11] = [
     (Auth::None, "none", &[], &[]),
@@ -55,9 +58,9 @@ const WAYS: [(Auth, &str, &[&str], &[&str]); 11] = [
     (Auth::Path, "path", &["url"], &[]),
     (Auth::Address, "address", &[], &[]),
     (Auth::Aws, "aws", &["user", "region"], &[]),
-    (Auth::OAuth, "oauth", &["clientId", "authorizeUrl", "tokenUrl"], &["scopes", "tenant", "clientAuth"]),
-    (Auth::ClientCredentials, "client-credentials", &["clientId", "tokenUrl"], &["scopes", "tenant", "clientAuth"]),
-    (Auth::ServiceAccount, "service-account", &["tokenUrl", "scopes"], &["subject"]),
+    (Auth::OAuth, "oauth", &["clientId", "authorizeUrl", "tokenUrl"], OF_CLIENTS),
+    (Auth::ClientCredentials, "client-credentials", &["clientId", "tokenUrl"], OF_CLIENTS),
+    (Auth::ServiceAccount, "service-account", &["tokenUrl", "scopes"], &["subject", "renewOn"]),
 ];
 
 impl Auth {
@@ -207,6 +210,11 @@ impl Settings {
         WAYS.iter().find(|way| self.get("auth") == Some(way.1)).map_or(Auth::None, |way| way.0)
     }
 
+    /// Whether the setting `renewOn` says that the server refuses an expired token with this `status`.
+    pub(super) fn renews_on(&self, status: u16) -> bool {
+        self.get("renewOn").is_some_and(|list| refusals(list).any(|own| own == Some(status)))
+    }
+
     /// Whether the list of hosts in the setting `name` has the origin of `url`.
     pub(super) fn lists(&self, name: &str, url: &Url) -> bool {
         hosts(self.get(name).unwrap_or_default()).flatten().any(|host| host.origin() == url.origin())
@@ -219,6 +227,12 @@ fn hosts(list: &str) -> impl Iterator<Item = Option<Url>> {
         let url = if host.contains("://") { web_address(host) } else { web_address(&format!("https://{host}")) };
         url.filter(|url| url.path() == "/" && !host.contains('*'))
     })
+}
+
+/// The statuses in a list; `None` for an entry that does not say that the server has done nothing.
+fn refusals(list: &str) -> impl Iterator<Item = Option<u16>> {
+    list.split_whitespace()
+        .map(|word| word.parse::<u16>().ok().filter(|status| matches!(status, 400..=407 | 409..=498)))
 }
 
 fn web_address(text: &str) -> Option<Url> {
@@ -238,6 +252,7 @@ fn check_value(kind: &str, name: &str, value: &str) -> Result<(), Error> {
         "tls" | "verify" if value.parse::<bool>().is_err() => "be true or false",
         "rate" if super::gate::read_rate(value).is_none() => "be a number of requests per `s`, `m` or `h`, such as 2/s",
         "concurrency" if value.parse::<std::num::NonZeroUsize>().is_err() => "be a whole number from 1",
+        "renewOn" if refusals(value).any(|status| status.is_none()) => "list statuses from 400 to 498, except 408",
         "clientAuth" if !matches!(value, "basic" | "post") => "be basic or post",
         _ => return Ok(()),
     };
@@ -273,6 +288,7 @@ mod tests {
             ("ftp", "server=ftp://a user=ada tls=no", "true or false"),
             ("telegram", "url=https://a.example", "need each other"),
             ("google", "clientId=a tokenUrl=http://a.example", "with https"),
+            ("google", "clientId=a renewOn=503", "from 400 to 498"),
         ] {
             let message = complete(kind, given).unwrap_err().to_string();
             assert!(message.contains(reason) && !message.contains("hunter2"), "{given}: {message}");
