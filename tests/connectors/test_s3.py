@@ -18,7 +18,7 @@ def wait_until_ready():
     while True:
         connection = http.client.HTTPConnection(ADDRESS, timeout=10)
         try:
-            connection.request("GET", "/minio/health/cluster")
+            connection.request("GET", "/minio/health/cluster", headers={"Host": "localhost"})
             state = connection.getresponse().status
         except OSError as error:
             state = error
@@ -29,17 +29,19 @@ def wait_until_ready():
         time.sleep(0.05)
 
 
-class MinioTest(ConnectorCase):
+class MinioCase(ConnectorCase):
     common = {"bucket": "bucket"}
+    # MinIO reads the bucket from host names below this one.
+    domain = "minio.example"
 
     def setUp(self):
         super().setUp()
         self.settings = {"url": f"http://{ADDRESS}", "user": "fleet-test", "region": "eu-central-1"}
         variables = {"ROOT_USER": "fleet-test", "ROOT_PASSWORD": TOKEN, "SITE_REGION": "eu-central-1"}
-        variables |= dict.fromkeys(["UPDATE", "BROWSER", "CALLHOME_ENABLE"], "off")
+        variables |= dict.fromkeys(["UPDATE", "BROWSER", "CALLHOME_ENABLE"], "off") | {"DOMAIN": self.domain}
         environment = {f"MINIO_{name}": value for name, value in variables.items()} | {"HOME": self.folder}
 
-        (self.folder / "data/bucket").mkdir(parents=True)
+        (self.folder / "data" / self.common["bucket"]).mkdir(parents=True)
         command = [PROGRAMS / "minio", "server", "--quiet", "--address", ADDRESS, self.folder / "data"]
         self.addCleanup(self.enterContext(subprocess.Popen(command, env=environment)).kill)
         wait_until_ready()
@@ -50,6 +52,24 @@ class MinioTest(ConnectorCase):
         environment = {f"RCLONE_S3_{name}": value for name, value in variables.items()} | {"HOME": self.folder}
         return subprocess.check_output([PROGRAMS / "rclone", "--quiet", *arguments], env=environment, cwd=self.folder)
 
+
+class HostBucketTest(MinioCase):
+    # So 127.0.0.1 is the host name of the bucket, and the test needs no name server.
+    common = {"bucket": "127"}
+    domain = "0.0.1"
+
+    def test_bucket_is_only_in_the_host_name(self):
+        self.settings["hostBucket"] = "127"
+        self.call("s3.upload", from_=self.file("a"), to="b/ä +")
+        self.assertEqual(pluck(self.call("s3.list", recursive=True)["entries"], "path"), ["b/ä +"])
+        self.assert_saved(self.call("s3.download", from_="b/ä +", to="back"), "back")
+
+        self.fails("only for the bucket `127`", "s3.list", bucket="other")
+        self.settings["hostBucket"] = "other"
+        self.fails("must begin with `other.`", "s3.upload", bucket="other", from_=self.file("a"), to="a")
+
+
+class MinioTest(MinioCase):
     def test_odd_keys_are_the_same_for_rclone(self):
         for name in ODD_NAMES:
             result = self.call("s3.upload", from_=self.file(name, BINARY + name.encode()), to="a +ä/")

@@ -4,6 +4,8 @@ connection:
   auth: aws
   url: https://s3.{region}.amazonaws.com
   region: us-east-1
+  # The bucket that begins the host name in `url`. Default: the bucket is in the path, which some stores refuse.
+  hostBucket: ''
 
 # In XML, each name has a list of elements.
 error: |-
@@ -29,11 +31,20 @@ operations:
           items: {type: string, enum: [path]}
           description: The arguments for which `null` means not given. Otherwise a filter or target that is `null` is an error.
     steps:
+      - &checkBucket
+        if: ${ $connection.hostBucket != null }
+        each: |-
+          ${ [ $connection.hostBucket as $own
+            | if $connection.url // "" | sub("^[^/]*//"; "") | startswith($own + ".") | not then
+                "the host name in the connection's `url` must begin with `\($own).`, because that is its `hostBucket`"
+              elif .bucket != $own then "the connection is only for the bucket `\($own)`; create another one for `\(.bucket)`"
+              else empty end ] }
+        fail: {type: configuration, message: '${ $item }'}
       - name: prefix
         set: ${ .path // "" | rtrimstr("/") | if . == "" then . else . + "/" end }
       - name: listed
         request:
-          url: /{bucket}
+          url: ${ if $connection.hostBucket then "/" else "/\(.bucket)" end }
           query:
             list-type: 2
             # XML cannot hold every character of a key.
@@ -73,9 +84,10 @@ operations:
         from: {type: string, pattern: '[^/]$', description: The key of the object.}
         to: {type: string, format: path, description: Its path on the robot. A path that ends with a slash receives it under its name.}
     steps:
+      - *checkBucket
       - name: saved
         request:
-          url: /${ .bucket }/${ .from | split("/") | map(@uri) | join("/") }
+          url: /${ (if $connection.hostBucket then "" else .bucket + "/" end) + .from | split("/") | map(@uri) | join("/") }
           accept: [200]
           saveTo: ${ if .to | endswith("/") then .to + (.from | split("/") | last | gsub("[\\\\:*?\"<>|[:cntrl:]]"; "_")) else .to end }
           # A web server also gives its pages an ETag, but rarely a digest. Not every store sends a request id.
@@ -96,6 +108,7 @@ operations:
         to: {type: string, pattern: '^[^/]', description: Its key. A key that ends with a slash receives it under its name.}
         overwrite: {type: boolean, default: false, description: Whether to replace an existing object.}
     steps:
+      - *checkBucket
       - name: file
         file: {path: '${ .from }'}
       - if: ${ $steps.file.size > 5 * 1024 * 1024 * 1024 }
@@ -107,7 +120,7 @@ operations:
         if: ${ .overwrite | not }
         request:
           method: HEAD
-          url: &object /${ .bucket }/${ $steps.key | split("/") | map(@uri) | join("/") }
+          url: &object /${ (if $connection.hostBucket then "" else .bucket + "/" end) + $steps.key | split("/") | map(@uri) | join("/") }
           repeatable: true
           accept: [403, 404]
           confirm: ${ $response.status >= 400 or $response.headers.etag }
