@@ -46,6 +46,8 @@ class Graph(Service):
         self.settings = {"auth": "bearer", "url": f"{self.url}/v1.0"}
         self.storage = storage
         self.messages = []
+        # What the mailbox becomes after the next page.
+        self.later_messages = []
         # Each has a kind, a name and its content.
         self.attachments = []
         self.sent = []
@@ -76,7 +78,12 @@ class Graph(Service):
     def list_messages(self, request):
         if request.query["$filter"].split()[0] != request.query["$orderby"].split()[0]:
             return graph_error(400, "InefficientFilter")
-        return self.collection(request, "Message", self.messages)
+        messages = self.messages
+        if before := re.search(r"receivedDateTime lt (\S+)", request.query["$filter"]):
+            messages = [message for message in messages if message["receivedDateTime"] < before[1]]
+        reply = self.collection(request, "Message", messages)
+        self.messages = self.later_messages.pop() if self.later_messages else self.messages
+        return reply
 
     def get_message(self, request, name):
         [message] = [message for message in self.messages if message["id"] == name]

@@ -28,6 +28,14 @@ class MailTest(GraphCase):
         self.assert_has(result["messages"][0], from_="jo@example.com", to=["jo@example.com"], subject="", unread=True)
         self.assert_has(self.call("microsoft.mail.search", limit=3), count=3, more=True)
 
+    def test_change_between_pages_repeats_and_skips_nothing(self):
+        seconds = {"new": 9, "a": 8, "b": 7, "c": 7, "d": 7, "e": 6, "f": 5}
+        box = [{"id": name, "receivedDateTime": f"2025-03-31T08:00:0{second}Z"} for name, second in seconds.items()]
+        for later in [box, box[2:]]:
+            self.graph.messages = box[1:]
+            self.graph.later_messages = [later]
+            self.assertEqual(pluck(self.call("microsoft.mail.search", limit=6)["messages"], "id"), list("abcdef"))
+
     def test_search_without_a_limit_is_never_cut(self):
         self.graph.messages = [{"id": str(number)} for number in range(501)]
         self.fails("more than 500", "microsoft.mail.search")
@@ -50,15 +58,25 @@ class MailTest(GraphCase):
             " and from/emailAddress/address eq 'o''b+1@example.com' and contains(subject,'a'') or #&')",
         )
 
-    def test_read_saves_attachments_and_warns_of_links(self):
+    def test_read_saves_attachments_and_names_links(self):
         self.graph.messages = [MESSAGE | {"id": "A/+="}]
         self.graph.attachments = [("file", "../a", BINARY), ("reference", "Plan", None), ("item", "../a", b"mail")]
-        result = self.call("microsoft.mail.read", id="A/+=", html=True, saveTo="in/")
+        self.fails('["Plan"] are only links', "microsoft.mail.read", id="A/+=", saveTo="in/")
+        self.assertFalse((self.folder / "in").exists())
+
+        result = self.call("microsoft.mail.read", id="A/+=", html=True, saveTo="in/", skipLinks=True)
         self.assert_has(result, text="ä\n", html="<p>ä</p>", messageId="1@example.com")
-        self.assert_saved(result["attachments"][0], "in/A_+=/1-.._a")
-        self.assert_saved(result["attachments"][1], "in/A_+=/2-.._a", b"mail")
-        self.assertEqual(pluck(result["warningDetails"], "kind"), ["incomplete"])
+        self.assert_saved(result["attachments"][0], "in/A_+=-c/1-.._a")
+        self.assert_saved(result["attachments"][1], "in/A_+=-c/2-.._a", b"mail")
+        self.assertEqual(result["links"], ["Plan"])
         self.assertEqual(pluck(self.call("microsoft.mail.read", id="A/+=")["attachments"], "path"), [None, None])
+
+    def test_similar_ids_get_their_own_folders(self):
+        ids = ["AAMkx-PcAAA=", "AAMkx-PCAAA=", "AAMkx/PcAAA=", "AAMkx_PcAAA="]
+        self.graph.messages = [MESSAGE | {"id": name} for name in ids]
+        self.graph.attachments = [("file", "invoice.pdf", BINARY)]
+        paths = [self.call("microsoft.mail.read", ".attachments[0].path", id=name, saveTo="in") for name in ids]
+        self.assertEqual(len({path.lower() for path in paths}), len(ids))
 
     def test_sent_text_stays_text(self):
         self.common = {"to": '"Müller, Jo" <jo@example.com>', "bcc": ["b@example.com"]}

@@ -54,17 +54,26 @@ operations:
           $orderby: receivedDateTime desc
           $select: id,internetMessageId,from,toRecipients,ccRecipients,replyTo,subject,receivedDateTime,isRead,flag
           $top: ${ [(.limit // 500) + 1, 500] | min }
-      # The link to the next page contains the query.
+      # Graph's link to the next page names a position, which moves when a message arrives or leaves. So the next page begins with
+      # the second of the last message instead, unless that second fills the page. The link contains the query.
       - name: found
         request:
-          url: ${ $page // "/\($steps.folder)/messages" }
-          query: ${ if $page then {} else $steps.query end }
+          url: ${ $page.link // "/\($steps.folder)/messages" }
+          query: |-
+            ${ if $page.link then {}
+               elif $page then $steps.query | .["$filter"] += " and receivedDateTime lt \($page.before)"
+               else $steps.query end }
           # An ordinary id changes when the message moves to another folder.
           headers: &stableIds {Prefer: IdType="ImmutableId"}
           confirm: &isList ${ $response.content.value | type == "array" }
           pages:
-            items: ${ $response.content.value }
-            next: ${ $response.content["@odata.nextLink"] }
+            items: ${ $response.content.value | map(select($page.seen[.id] | not)) }
+            next: |-
+              ${ $response.content | select(.["@odata.nextLink"])
+                | (.value | map(.receivedDateTime | strings | .[:19]) | unique) as $seconds
+                | {seen: ($page.seen + (.value | map({(.id): true}) | add))}
+                  + if ($seconds | length) > 1 then {before: ($seconds[0] + "Z" | fromdate + 1 | todate)}
+                    else {link: .["@odata.nextLink"]} end }
             limit: ${ .limit // 500 }
       - if: ${ .limit == null and $steps.found.more }
         fail: {message: 'more than 500 messages match; add a condition such as `since`, or set `limit` to get only the newest'}
@@ -90,8 +99,8 @@ operations:
 
   mail.read:
     description: >-
-      Reads a message and leaves it unread. Returns the fields of a search, `text`, and `attachments` with `name`, `mediaType`, `size`
-      and `path`.
+      Reads a message and leaves it unread. Returns the fields of a search, `text`, `attachments` with `name`, `mediaType`, `size`
+      and `path`, and `links`, the names of attachments that only link to a file.
     input:
       type: object
       additionalProperties: false
@@ -99,7 +108,8 @@ operations:
       properties:
         id: {type: string, minLength: 1, description: The `id` from a search.}
         html: {type: boolean, default: false, description: Whether to return `html` as well.}
-        saveTo: {type: string, format: path, minLength: 1, description: 'The folder for attachments, which are saved as ID/NUMBER-NAME.'}
+        saveTo: {type: string, format: path, minLength: 1, description: The folder for attachments. Each message gets a subfolder.}
+        skipLinks: {type: boolean, default: false, description: Whether `saveTo` leaves out links. Otherwise a link is an error.}
     steps:
       - *findAccount
       - name: message
@@ -128,8 +138,18 @@ operations:
             limit: ${ .limit }
       - name: files
         set: ${ $steps.attached.items | map(select(.["@odata.type"] | endswith(".referenceAttachment") | not)) }
-      - name: warnings
-        set: ${ $steps.attached.items - $steps.files | map("The attachment `\(.name)` is only a link, and is left out.") }
+      - name: links
+        set: ${ $steps.attached.items - $steps.files | map(.name) }
+      - if: ${ .saveTo != null and $steps.links != [] and (.skipLinks | not) }
+        fail:
+          message: 'the attachments ${ $steps.links } are only links, and cannot be saved; set `skipLinks: true` to save the others'
+      # Ids may differ only in case, which Windows ignores. Each digit of the suffix marks the capitals and slashes of four characters.
+      - name: subfolder
+        set: |-
+          ${ .id[-200:]
+            | gsub("[^A-Za-z0-9+=_-]"; "_") + "-" + ([scan(".{1,4}")
+                | reduce explode[] as $code (0; . * 2 + (if $code == 47 or ($code >= 65 and $code <= 90) then 1 else 0 end))
+                | "0123456789abcdef"[.:. + 1]] | join("")) }
       - name: saved
         if: ${ .saveTo != null }
         each: ${ $steps.files | to_entries }
@@ -139,15 +159,14 @@ operations:
           accept: [200]
           saveTo: |-
             ${ def safe: gsub("[/\\\\:*?\"<>|[:cntrl:]]"; "_") | until(utf8bytelength <= 200; .[1:]);
-               "\(.saveTo | rtrimstr("/"))/\(.id | safe)/\($item.key + 1)-\($item.value.name // "" | safe)" }
+               "\(.saveTo | rtrimstr("/"))/\($steps.subfolder)/\($item.key + 1)-\($item.value.name // "" | safe)" }
           confirm: ${ $response.headers["request-id"] }
     output: |-
       ${ $steps.messages[0] + $steps.html + {
         text: ($steps.message.body.content // "" | split("\r\n") | join("\n")),
         attachments: ($steps.files | to_entries
           | map($steps.saved[.key] as $saved | .value | {name, mediaType: .contentType, size: ($saved.size // .size), path: $saved.path})),
-        warnings: $steps.warnings,
-        warningDetails: ($steps.warnings | map({kind: "incomplete", text: .})) } }
+        links: $steps.links } }
 
   mail.send:
     description: Sends a message. Returns `recipients`.
