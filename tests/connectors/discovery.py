@@ -1,5 +1,6 @@
 """The base of Google's mocks. The discovery documents of Google's client judge each request and successful reply."""
 
+import email.policy
 import json
 import re
 from pathlib import Path
@@ -34,6 +35,18 @@ def parse_mask(tokens):
     return mask
 
 
+def split_upload(request):
+    """The metadata and the message of a multipart upload."""
+    head = f"Content-Type: {request.headers['Content-Type']}\r\n\r\n".encode()
+    upload = email.message_from_bytes(head + request.body, policy=email.policy.strict)
+    types = [part.get_content_type() for part in [upload, *upload.iter_parts()]]
+    assert types == ["multipart/related", "application/json", "message/rfc822"], types
+
+    # The parser does not keep the bytes of an inner message.
+    content = request.body.split(f"\r\n--{upload.get_boundary()}".encode())[1].partition(b"\r\n\r\n")[2]
+    return json.loads(upload.get_payload(0).get_content()), content
+
+
 class GoogleService(Service):
     """A subclass names its `api`, and has a function such as `files_list` for each method."""
 
@@ -51,7 +64,11 @@ class GoogleService(Service):
         assert set(hosts) == {self.document["rootUrl"]}, hosts
 
         self.check_query(request, self.document["parameters"] | method["parameters"])
-        if request.query.get("uploadType") == "media":
+        if request.query.get("uploadType") == "multipart":
+            assert method["mediaUpload"]["protocols"]["simple"]["multipart"]
+            request.metadata, request.body = split_upload(request)
+            self.check(request.metadata, method["request"])
+        elif request.query.get("uploadType") == "media":
             assert f"{request.headers.get_content_maintype()}/*" in method["mediaUpload"]["accept"]
             assert len(request.body) <= int(method["mediaUpload"]["maxSize"])
         elif request.body:

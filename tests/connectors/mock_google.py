@@ -142,8 +142,12 @@ class Gmail(GoogleService):
 
     def messages_list(self, request, user):
         self.search = request.query
-        messages, token = page_of([{"id": name} for name in self.inbox], request.query.get("pageToken"))
-        return {"messages": messages or None, "nextPageToken": token, "resultSizeEstimate": len(self.inbox)}
+        names = list(self.inbox)
+        token = request.query.get("pageToken")
+        if wanted := re.fullmatch(r"rfc822msgid:(\S+)", request.query.get("q", "")):
+            names = [name for name in names if self.inbox[name]["Message-ID"] == f"<{wanted[1]}>"]
+        messages, token = page_of([{"id": name, "threadId": f"t-{name}"} for name in names], token)
+        return {"messages": messages or None, "nextPageToken": token, "resultSizeEstimate": len(names)}
 
     def messages_get(self, request, user, name):
         payload = self.describe(self.inbox[name])

@@ -21,6 +21,8 @@ class Request:
     parameters: dict[str, list[str]]
     headers: Message
     body: bytes
+    # What an upload says about its content.
+    metadata: dict = field(default_factory=dict)
 
     @property
     def query(self):

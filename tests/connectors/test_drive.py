@@ -67,19 +67,17 @@ class DriveTest(ConnectorCase):
         result = self.call("google.drive.list", folder="shared", name=None, limit=None, omitIfNull=["name"])
         self.assert_has(result, count=1)
 
-    def test_trashed_file_causes_a_warning(self) -> None:
-        self.assertNotIn("warnings", self.call("google.drive.download", from_=self.drive.add("a", BINARY), to="a"))
-        result = self.call("google.drive.download", from_=self.drive.add("b", BINARY, trashed=True), to="b")
-        self.assert_saved(result, "b")
-        self.assertIn("in the trash", result["warnings"][0])
+    def test_trashed_file_is_not_downloaded(self) -> None:
+        self.fails("in the trash", "google.drive.download", from_=self.drive.add("b", BINARY, trashed=True), to="b")
+        self.assertFalse((self.folder / "b").exists())
 
-    def test_parallel_upload_causes_a_warning(self) -> None:
+    def test_parallel_upload_is_an_error(self) -> None:
         self.common = {"folder": "shared", "from": self.file("a")}
-        self.assertNotIn("warnings", self.call("google.drive.upload"))
+        self.call("google.drive.upload")
 
         # The second upload does not see the first one yet.
         self.drive.inject(Reply({"files": []}), at="orderBy")
-        self.assertIn("several files", self.call("google.drive.upload")["warnings"][0])
+        self.assertIn("/lost", self.fails("several files", "google.drive.upload")["type"])
 
     def test_document_is_exported(self):
         file = self.drive.add("Plan", mimeType="application/vnd.google-apps.document")

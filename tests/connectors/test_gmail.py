@@ -1,11 +1,13 @@
 """Gmail."""
 
+import base64
+import html.entities
 from email.message import EmailMessage
 
 from case import BINARY, MARKUP, ConnectorCase, pluck
 from discovery import google_error
 from mock_google import Gmail
-from service import FOREIGN, HANG_UP
+from service import FOREIGN, HANG_UP, Reply
 
 
 def letter(text="Größe ???>>>", **options):
@@ -57,24 +59,49 @@ class GmailTest(ConnectorCase):
             message.add_attachment(content, "text", "plain", filename=name)
 
         result = self.call("google.gmail.read", id="m", html=True, saveTo="in")
-        self.assert_has(result, text="Größe ???>>>\n", html="<p>ä</p>" * 200 + "\n", warnings=[])
+        self.assert_has(result, text="Größe ???>>>\n", html="<p>ä</p>" * 200 + "\n")
         self.assert_saved(result["attachments"][0], "in/m/1-.._a.txt")
         self.assert_saved(result["attachments"][1], "in/m/2-.._a.txt", b"small")
         self.assert_saved(result["attachments"][2], f"in/m/3-{'ä' * 98}.txt", b"")
         self.assertEqual(pluck(self.call("google.gmail.read", id="m")["attachments"], "path"), [None] * 3)
 
-    def test_message_without_plain_text_has_a_warning(self):
-        self.gmail.inbox["m"] = letter("<p>a</p>", subtype="html")
+    def test_message_without_plain_text_gets_that_of_its_html(self):
+        source = '<style>p {}</style><!-- <p>x --><P title="a>b">1 <\n <b>2</b></P><tr><td>a</td><td>b<br>&lt;c&gt;\n'
+        self.gmail.inbox["m"] = letter(source, subtype="html")
         result = self.call("google.gmail.read", id="m")
-        self.assert_has(result, text="", html="<p>a</p>\n")
-        self.assertEqual(pluck(result["warningDetails"], "kind"), ["incomplete"])
+        self.assert_has(result, text="1 < 2\na b\n<c>\n", html=source)
+        self.assertNotIn("warnings", result)
+
+    def test_characters_of_html_are_those_of_python(self):
+        names = [html.entities.codepoint2name[code] for code in [*range(160, 256), 38, 8211, 8222, 8364]]
+        source = "".join(f"&{name};" for name in [*names, "#228", "#x1F642", "#xaf", "unknown"]) + "&amp;lt;"
+        self.gmail.inbox["m"] = letter(source, subtype="html")
+        self.assertEqual(self.call("google.gmail.read", ".text", id="m"), html.unescape(source) + "\n")
+
+    def test_large_newsletter_gets_its_text(self):
+        row = '<tr>\n  <td style="padding: 0 8px; color: #333333">Lamp &amp; cable</td>\n</tr>\n'
+        self.gmail.inbox["m"] = letter(row * 2000, subtype="html")
+        self.assertEqual(self.call("google.gmail.read", ".text", id="m"), "Lamp & cable\n" * 2000)
 
     def test_plain_footer_does_not_hide_the_body(self) -> None:
         self.gmail.inbox["m"] = letter("<p>a</p>", subtype="html")
         self.gmail.inbox["m"].add_attachment("footer", disposition="inline")
-        result = self.call("google.gmail.read", id="m")
-        self.assert_has(result, text="footer\n", html="<p>a</p>\n")
-        self.assertEqual(pluck(result["warningDetails"], "kind"), ["incomplete"])
+        self.assert_has(self.call("google.gmail.read", id="m"), text="a\n\nfooter\n", html="<p>a</p>\n")
+
+    def test_only_invalid_text_is_an_error(self):
+        self.gmail.inbox["m"] = letter("\ufffd")
+        self.assertEqual(self.call("google.gmail.read", ".text", id="m"), "\ufffd\n")
+
+        body = {"size": 5, "data": base64.urlsafe_b64encode("Größe".encode("latin-1")).decode()}
+        self.gmail.inject(Reply({"id": "m", "internalDate": "1", "payload": {"mimeType": "text/plain", "body": body}}))
+        self.fails("not valid UTF-8", "google.gmail.read", id="m")
+
+    def test_reply_joins_its_conversation(self):
+        self.gmail.inbox["m"] = letter()
+        for answered, metadata in [("<1@example.com>", {"threadId": "t-m"}), ("2@example.com", {})]:
+            self.call("google.gmail.send", to="a@example.com", inReplyTo=answered, text="ä", attachments=self.file("a"))
+            self.assertEqual(self.gmail.requests[-1].metadata, metadata)
+            self.assertEqual([part.get_content() for part in self.gmail.sent[-1].iter_parts()], ["ä", BINARY])
 
     def test_foreign_response_fails(self) -> None:
         for place in ["/labels", "/messages"]:

@@ -93,39 +93,47 @@ class SheetsTest(ConnectorCase):
         self.assert_has(self.call("google.sheets.upsert", key="id", rows=[*rows, {"id": 9}]), updated=2, appended=1)
         self.assertEqual(self.sheets.grid[3:], [["007", "Bob", False], [0, "", True], [8, "Eve", ""], [9, "", ""]])
 
-    def test_concurrent_edit_causes_a_warning(self):
+    def test_conflicting_edit_is_an_error(self):
         cases = [
-            ("update", 7, lambda grid: [grid[0], grid[2], grid[1]], 1),
-            ("update", 7, lambda grid: [[key, "new", name] for key, name in grid], 1),
-            ("upsert", 9, lambda grid: [*grid, [9, "Twin"]], 1),
-            ("upsert", 9, lambda grid: [*grid, [10, "Other"]], 0),
-            ("update", 7, lambda grid: [*grid, [10, "Other"]], 0),
+            ("update", 7, lambda grid: [grid[0], grid[2], grid[1]], True),
+            ("update", 7, lambda grid: [[key, "new", name] for key, name in grid], True),
+            ("upsert", 9, lambda grid: [*grid, [9, "Twin"]], True),
+            ("upsert", 9, lambda grid: [*grid, [10, "Other"]], False),
+            ("update", 7, lambda grid: [*grid, [10, "Other"]], False),
         ]
-        for operation, key, edit, count in cases:
+        for operation, key, edit, conflicts in cases:
             self.sheets.grid = [["id", "name"], [7, "Ada"], [8, "Bob"]]
             self.sheets.concurrent_edit = edit
-            result = self.call(f"google.sheets.{operation}", key="id", rows=[{"id": key, "name": "Eve"}])
-            self.assertEqual([f'keys ["{key}"]' in text for text in result.get("warnings", [])], [True] * count)
+            arguments = {"key": "id", "rows": [{"id": key, "name": "Eve"}]}
+            if conflicts:
+                self.fails(f'keys ["{key}"]', f"google.sheets.{operation}", **arguments)
+            else:
+                self.call(f"google.sheets.{operation}", **arguments)
 
-    def test_concurrent_first_rows_cause_a_warning(self):
+    def test_concurrent_first_rows_are_an_error(self):
         self.sheets.grid = []
-        self.assertNotIn("warnings", self.call("google.sheets.append", rows=[{"name": "Bob"}]))
+        self.call("google.sheets.append", rows=[{"name": "Bob"}])
 
         self.sheets.grid = []
         self.sheets.concurrent_edit = lambda _: [["phone"], [555]]
-        self.assertIn("header", self.call("google.sheets.append", rows=[{"name": "Bob"}])["warnings"][0])
+        self.fails("the new header", "google.sheets.append", rows=[{"name": "Bob"}])
 
     def test_other_spellings_of_a_value_change_nothing(self):
         self.sheets.grid = [["id", "rate"], [42, 0.0525], [7, 0.0525]]
-        self.sheets.displayed = {42: "0042", 0.0525: "5%"}
+        self.sheets.displayed = {42: "0042", 0.0525: "5.250%"}
         for rows in [self.call("google.sheets.read", formatted=True)["rows"], [{"id": 7.0}]]:
             self.assert_has(self.call("google.sheets.upsert", key="id", rows=rows), appended=0)
             self.assertEqual(self.sheets.grid[1:], [[42, 0.0525], [7, 0.0525]])
 
-        kept = self.call("google.sheets.update", key="id", rows=[{"id": 7, "rate": "5%"}])
-        self.assertIn('["rate"] keep their numbers', kept["warnings"][0])
-        self.assertNotIn("warnings", self.call("google.sheets.update", key="id", rows=[{"id": "0042", "rate": 1}]))
+        self.call("google.sheets.update", key="id", rows=[{"id": "0042", "rate": 1}])
         self.assertEqual(self.sheets.grid[1], [42, 1])
+
+    def test_text_of_a_rounded_number_is_refused(self):
+        self.sheets.grid = [["id", "rate"], [7, 0.0525]]
+        self.sheets.displayed = {0.0525: "5%"}
+        for operation in ["google.sheets.update", "google.sheets.upsert"]:
+            self.fails('displays 0.0525 as "5%"', operation, key="id", rows=[{"id": 7, "rate": "5%"}])
+        self.assertEqual({request.method for request in self.sheets.requests}, {"GET"})
 
     def test_key_that_another_row_displays_is_ambiguous(self):
         self.sheets.grid = [["id", "name"], [7, "a"], ["007", "z"]]

@@ -126,8 +126,7 @@ operations:
               type: [string, number, boolean, 'null', object]
               additionalProperties: false
               required: [formula]
-              properties:
-                formula: {type: string, pattern: '^=', description: A formula.}
+              properties: {formula: {type: string, pattern: '^=', description: A formula.}}
         formulas: &formulas
           type: array
           items: {type: string}
@@ -210,9 +209,11 @@ operations:
               | [ (select(. != []) | "the keys \(.[:10] | tojson) may be repeated, or their values may be in other cells"),
                   (select($steps.grid == [] and ($grid | length) > ($steps.matched | length) + 1)
                     | "the new header may not fit all rows")
-                  | "the sheet changed during the call, so \(.); check its version history" ]
-              | if . == [] then {} else {warnings: ., warningDetails: map({kind: "unconfirmed", text: .})} end }
-    output: '${ {sheet: $steps.sheet.title, count: (.rows | length)} + $steps.conflicts }'
+                  | "the sheet changed during the call, so \(.); check its version history" ] }
+      - &refuseConflicts
+        each: ${ $steps.conflicts }
+        fail: {status: 409, message: '${ $item }'}
+    output: '${ {sheet: $steps.sheet.title, count: (.rows | length)} }'
 
   sheets.update:
     description: Changes the given cells of the rows with the same key. A missing row is an error. Returns `sheet` and `count`.
@@ -275,6 +276,17 @@ operations:
         fail:
           message: the sheet lacks the keys ${ [$steps.matched[] | select(.at == []) | .key][:10] }; `google.sheets.upsert` adds rows
           status: 404
+      # The text "12" for a cell that displays 12.4 as 12 may be the old value or a new one. With all its digits, it is both.
+      - &refuseRoundedTexts
+        each: |-
+          ${ def digits: sub("[eE][-+]?[0-9]+$"; "") | gsub("[^0-9]"; "") | gsub("^0+|0+$"; "");
+             .key as $key
+             | [ $steps.matched[] | .row as $row | .at[] as $at
+                 | $steps.columns | to_entries[] as {key: $column, value: $name}
+                 | ($row[$name] | strings | select($name != $key and . == $steps.displayed[$at][$column])) as $text
+                 | $steps.grid[$at][$column] | numbers | select(tostring != $text and (tostring | digits) != ($text | digits))
+                 | "a cell in `\($name)` displays \(.) as \($text | tojson), so that text may mean the old number or a new one" ] }
+        fail: {message: '${ $item }; pass a number, or omit the column', status: 409}
       # The result of a formula may have been read and written back, or may be meant to replace the formula.
       - &findKeptCells
         name: keptCells
@@ -311,23 +323,13 @@ operations:
           json: {requests: '${ $steps.changes }'}
           confirm: *isApplied
       - *detectConflicts
-      # The text "12" for a cell that displays 12.4 as 12 may be the old value or a new one.
+      - *refuseConflicts
       - &collectDoubts
         name: doubts
         set: |-
-          ${ .key as $key
-            | [ $steps.matched[] | .row as $row | .at[] as $at
-                | $steps.columns | to_entries[] as {key: $column, value: $name}
-                | ($row[$name] | strings | select($name != $key and . == $steps.displayed[$at][$column])) as $text
-                | $steps.grid[$at][$column] | numbers | select(. != (try ($text | tonumber) catch null)) | $name ]
-            | [ unique | select(. != []) | {
-                  kind: "ambiguous",
-                  text: "cells in \(tojson) keep their numbers, because they already display the given text; pass a number to change one"
-                } ] + [ $steps.keptFormulas | values | select(. != []) | {
-                  kind: "ambiguous",
-                  text: "cells in \(tojson) keep their formulas, which already give these values; omit the columns, or edit the sheet"
-                } ] + ($steps.conflicts.warningDetails // [])
-            | if . == [] then {} else {warnings: map(.text), warningDetails: .} end }
+          ${ [ $steps.keptFormulas | values | select(. != [])
+               | "cells in \(tojson) keep their formulas, which already give these values; omit the columns, or edit the sheet" ]
+            | if . == [] then {} else {warnings: ., warningDetails: map({kind: "ambiguous", text: .})} end }
     output: '${ {sheet: $steps.sheet.title, count: (.rows | length)} + $steps.doubts }'
 
   sheets.upsert:
@@ -348,11 +350,13 @@ operations:
       - *matchRows
       - *findRepeatedKeys
       - *refuseRepeatedKeys
+      - *refuseRoundedTexts
       - *findKeptCells
       - *findKeptFormulas
       - *planChanges
       - *applyChanges
       - *detectConflicts
+      - *refuseConflicts
       - *collectDoubts
     output: |-
       ${ { sheet: $steps.sheet.title,
@@ -370,10 +374,7 @@ operations:
         folder: &folder {type: string, pattern: '^[A-Za-z0-9_-]+$', default: root, description: The id of a folder or shared drive.}
         name: {type: string, minLength: 1, description: Only entries with exactly this name.}
         limit: {type: integer, minimum: 1, description: 'The most entries to return. Default: all.'}
-        omitIfNull: &omitPlace
-          type: array
-          items: {type: string, enum: [folder, name]}
-          description: *omission
+        omitIfNull: &omitPlace {type: array, items: {type: string, enum: [folder, name]}, description: *omission}
     steps:
       - {name: name, set: '${ .name }'}
       # A search alone may show an inaccessible folder as empty.
@@ -434,6 +435,8 @@ operations:
           url: https://www.googleapis.com/drive/v3/files/{from}
           query: {supportsAllDrives: true, fields: 'name,mimeType,size,trashed'}
           confirm: *isFile
+      - if: ${ $steps.file.trashed == true }
+        fail: {message: '`${ $steps.file.name }` is in the trash; restore it, or correct the id in `from`', status: 404}
       - if: ${ $steps.file.mimeType | test("google-apps.(folder|shortcut)$") }
         fail: {message: '`${ $steps.file.name }` is a folder or a shortcut; give the id of a file'}
       - if: ${ ($steps.file.mimeType | startswith("application/vnd.google-apps.")) != (.format != null) }
@@ -468,12 +471,7 @@ operations:
           saveTo: ${ $steps.path }
           # Google does not promise to name the requested type.
           confirm: ${ $response.headers["content-type"] | . != null and (test("html|json") | not) }
-      - name: doubts
-        if: ${ $steps.file.trashed == true }
-        set: |-
-          ${ ["`\($steps.file.name)` is in the trash, so it may be out of date; check the id in `from`"]
-            | {warnings: ., warningDetails: map({kind: "unconfirmed", text: .})} }
-    output: ${ ($steps.copied // $steps.exported) + $steps.doubts }
+    output: ${ $steps.copied // $steps.exported }
 
   drive.upload:
     description: Copies a file to a folder. Returns `id`, `name`, `size` and `url`.
@@ -530,12 +528,9 @@ operations:
       - name: relisted
         if: ${ $steps.listed.items == [] }
         request: *listing
-      - name: doubts
-        if: ${ any(($steps.relisted.items // [])[]; .id != $steps.uploaded.id) }
-        set: |-
-          ${ ["the folder changed during the call, and now has several files named `\($steps.name)`; remove or rename all but one"]
-            | {warnings: ., warningDetails: map({kind: "ambiguous", text: .})} }
-    output: '${ $steps.uploaded | {id, name, size: (.size | tonumber), url: .webViewLink} + $steps.doubts }'
+      - if: ${ any(($steps.relisted.items // [])[]; .id != $steps.uploaded.id) }
+        fail: {message: 'the folder changed during the call, and has several files named `${ $steps.name }`; remove or rename all but one'}
+    output: '${ $steps.uploaded | {id, name, size: (.size | tonumber), url: .webViewLink} }'
 
   gmail.search:
     description: >-
@@ -552,10 +547,7 @@ operations:
         since: {type: string, pattern: '^\d{4}-\d\d-\d\d$', description: 'Only messages from this day (UTC) or later, such as 2025-03-31.'}
         query: {type: string, minLength: 1, description: "Further conditions as in Gmail's search box, such as has:attachment."}
         limit: {type: integer, minimum: 1, maximum: 500, description: 'The most messages to return, up to 500. Without it, more than 500 are an error.'}
-        omitIfNull:
-          type: array
-          items: {type: string, enum: [folder, unread, from, subject, since, query]}
-          description: *omission
+        omitIfNull: {type: array, items: {type: string, enum: [folder, unread, from, subject, since, query]}, description: *omission}
     steps:
       # A search for a misspelled label would find nothing.
       - name: labels
@@ -581,7 +573,7 @@ operations:
                    (.query | values | "(\(.))") ] | join(" ") }
             maxResults: ${ .limit // 500 }
             pageToken: ${ $page }
-          confirm: ${ $response.content | .messages or .resultSizeEstimate or . == {} }
+          confirm: &isMessageList ${ $response.content | .messages or .resultSizeEstimate or . == {} }
           pages:
             items: ${ $response.content.messages // [] }
             next: ${ $response.content.nextPageToken }
@@ -616,10 +608,7 @@ operations:
                receivedAt: (.internalDate | tonumber / 1000 | floor | todate),
                unread: any(.labelIds[]?; . == "UNREAD"),
                flagged: any(.labelIds[]?; . == "STARRED") }) }
-    output:
-      messages: ${ $steps.messages }
-      count: ${ $steps.messages | length }
-      more: ${ $steps.found.more }
+    output: '${ {messages: $steps.messages, count: ($steps.messages | length), more: $steps.found.more} }'
 
   gmail.read:
     description: >-
@@ -656,6 +645,51 @@ operations:
           url: https://gmail.googleapis.com/gmail/v1/users/me/messages/${ .id }/attachments/${ $item | @uri }
           confirm: ${ $response.content | .size == 0 or (.size and .data) }
           output: '${ {($item): ($response.content.data // "")} }'
+      # Gmail converts bodies to UTF-8, whatever charset their headers name. Other bytes do not survive a round trip.
+      - name: decoded
+        set: |-
+          ${ $steps.parts | map(select(.isBody)
+            | (if .attachmentId then ($steps.separate | add)[.attachmentId] else .data // "" end
+              | split("-") | join("+") | split("_") | join("/")) as $base64
+            | ($base64 | @base64d) as $text
+            | {section, mediaType, content: ($text | split("\r\n") | join("\n")), isIntact: ($text | @base64 | startswith($base64))}) }
+      - if: ${ any($steps.decoded[]; .isIntact | not) }
+        fail: {message: 'the text of the message is not valid UTF-8; read it in Gmail, or with `email.read`'}
+      # A section that has only HTML gets the text of that. The names are those of the characters 160 to 255.
+      - name: bodies
+        set: |-
+          ${ (("nbsp iexcl cent pound curren yen brvbar sect uml copy ordf laquo not shy reg macr deg plusmn sup2 sup3 acute "
+                 + "micro para middot cedil sup1 ordm raquo frac14 frac12 frac34 iquest Agrave Aacute Acirc Atilde Auml Aring "
+                 + "AElig Ccedil Egrave Eacute Ecirc Euml Igrave Iacute Icirc Iuml ETH Ntilde Ograve Oacute Ocirc Otilde Ouml "
+                 + "times Oslash Ugrave Uacute Ucirc Uuml Yacute THORN szlig agrave aacute acirc atilde auml aring aelig ccedil "
+                 + "egrave eacute ecirc euml igrave iacute icirc iuml eth ntilde ograve oacute ocirc otilde ouml divide oslash "
+                 + "ugrave uacute ucirc uuml yacute thorn yuml ") | split(" ")[:-1] | to_entries | map({(.value): (.key + 160)}) | add + {
+                 amp: 38, lt: 60, gt: 62, quot: 34, apos: 39, zwnj: 8204, ndash: 8211, mdash: 8212, lsquo: 8216, rsquo: 8217, sbquo: 8218,
+                 ldquo: 8220, rdquo: 8221, bdquo: 8222, bull: 8226, hellip: 8230, euro: 8364, trade: 8482, minus: 8722 }) as $codes
+            | def code:
+                $codes[.] // (select(startswith("#") and test("^#([0-9]+|[xX][0-9a-fA-F]+)$")) | ascii_downcase
+                  | (if .[1:2] == "x" then 16 else 10 end) as $base
+                  | reduce (explode[1:] - [120])[] as $digit (0; . * $base + ($digit - 48) % 39))
+                | select(. > 0 and . < 55296 or . > 57343 and . < 1114112);
+              def afterAmpersand: split(";") as $parts
+                | ([$parts[:-1][0] | values | code] | select(. != []) | implode + ($parts[1:] | join(";"))) // "&" + .;
+              def afterTag: until(length < 3 or (.[0] | split("\"") | length % 2 == 1); [.[0] + .[1]] + .[2:]) | .[1:] | join(">");
+              def afterBracket:
+                split(">") as $parts | ($parts[0] // "" | split(" ")[0] // "" | ltrimstr("/") | rtrimstr("/") | ascii_downcase) as $name
+                | if ($parts | length) < 2 or ($name[:1] | (. < "a" or . > "z") and . != "!" and . != "?") then "<" + . else
+                    ({br: "\n", p: "\n", div: "\n", tr: "\n", li: "\n", hr: "\n", h1: "\n", h2: "\n", h3: "\n", h4: "\n", h5: "\n", h6: "\n",
+                      table: "\n", blockquote: "\n", pre: "\n", dt: "\n", dd: "\n", td: " ", th: " "}[$name] // "") + ($parts | afterTag) end;
+              def plain:
+                gsub("<!--[\\s\\S]*?-->|<style[\\s\\S]*?</style\\s*>|<script[\\s\\S]*?</script\\s*>|<title[\\s\\S]*?</title\\s*>"; ""; "i")
+                | split("\n") | join(" ") | split("\t") | join(" ") | split("<") | .[:1] + (.[1:] | map(afterBracket)) | join("")
+                | split("\n") | map(split(" ") - [""] | select(. != []) | join(" ") + "\n") | join("")
+                | split("&") | .[:1] + (.[1:] | map(afterAmpersand)) | join("");
+              def body($type): map(select(.mediaType == $type) | .content) | join("\n");
+              def lacksText: (body("text/html") | test("\\S")) and (body("text/plain") | test("\\S") | not);
+              $steps.decoded | {
+                text: (group_by(.section) | map(if lacksText then body("text/html") | plain else body("text/plain") end) - [""] | join("\n")),
+                html: body("text/html"),
+                lacksText: (group_by(.section) | any(lacksText)) } }
       - name: saved
         if: ${ .saveTo != null }
         each: ${ $steps.parts | map(select(.isBody | not)) | to_entries }
@@ -664,29 +698,11 @@ operations:
             ${ ($item.value.name | gsub("[/\\\\:*?\"<>|[:cntrl:]]"; "_") | until(utf8bytelength <= 200; .[1:])) as $name
               | "\(.saveTo | rtrimstr("/"))/\(.id)/\($item.key + 1)-\($name)" }
           base64: ${ $item.value | if .attachmentId then ($steps.separate | add)[.attachmentId] else .data // "" end }
-      # Gmail converts bodies to UTF-8, whatever charset their headers name.
-      - name: bodies
-        set: |-
-          ${ def decoded:
-               if .attachmentId then ($steps.separate | add)[.attachmentId] else .data // "" end
-               | split("-") | join("+") | split("_") | join("/") | @base64d | split("\r\n") | join("\n");
-             def body($type): map(select(.mediaType == $type) | .content) | join("\n");
-             $steps.parts | map(select(.isBody) | {section, mediaType, content: decoded}) | {
-               text: body("text/plain"),
-               html: body("text/html"),
-               lacksText: (group_by(.section) | any((body("text/html") | test("\\S")) and (body("text/plain") | test("\\S") | not))) } }
-      - name: warnings
-        set: |-
-          ${ $steps.bodies | [
-            (select(.lacksText) | {kind: "incomplete", text: "The message has content without plain text; it is in `html`."}),
-            (select(.text + .html | contains("\ufffd")) | {kind: "damaged", text: "Some characters of the message are unreadable."}) ] }
     output: |-
       ${ $steps.messages[0] + {
           text: $steps.bodies.text,
           attachments: ($steps.parts | map(select(.isBody | not) | {name, mediaType, size})
-            | to_entries | map(.value + {path: $steps.saved[.key].path})),
-          warnings: ($steps.warnings | map(.text)),
-          warningDetails: $steps.warnings
+            | to_entries | map(.value + {path: $steps.saved[.key].path}))
         } + if .html or $steps.bodies.lacksText then {html: $steps.bodies.html} else {} end }
 
   gmail.send:
@@ -724,14 +740,10 @@ operations:
         set: ${ $steps.mailboxes | .to + .cc + .bcc | map(.address) }
       - if: ${ $steps.recipients == [] }
         fail: {message: 'the message has no recipient; set `to`, `cc` or `bcc`'}
-      - name: sizes
-        each: ${ [.attachments | .. | strings] }
-        file: {path: '${ $item }'}
+      - {name: sizes, each: '${ [.attachments | .. | strings] }', file: {path: '${ $item }'}}
       - if: ${ [$steps.sizes[].size] | add > 18000000 }
         fail: {message: the attachments exceed 18 MB; send a link from `google.drive.upload` instead}
-      - name: files
-        each: ${ [.attachments | .. | strings] }
-        file: {path: '${ $item }', content: true}
+      - {name: files, each: '${ [.attachments | .. | strings] }', file: {path: '${ $item }', content: true}}
       # Other text than short, plain ASCII becomes encoded words (RFC 2047).
       - name: headers
         set: |-
@@ -746,12 +758,20 @@ operations:
                (.subject | values | "Subject: \(if isPlain then . else words end)"),
                (.inReplyTo | values | gsub("[<>]"; "") | "In-Reply-To: <\(.)>", "References: <\(.)>"),
                "MIME-Version: 1.0" ] }
+      # The recipients' programs find the conversation by the headers, but Gmail also needs its id. Only a reader can look that up.
+      - name: thread
+        if: ${ .inReplyTo != null and ($connection.scopes | . == null or test("gmail\\.(readonly|modify)|mail\\.google\\.com")) }
+        request:
+          url: https://gmail.googleapis.com/gmail/v1/users/me/messages
+          query: {q: 'rfc822msgid:${ .inReplyTo | gsub("[<>]"; "") }', includeSpamTrash: true, maxResults: 1}
+          confirm: *isMessageList
+          output: ${ $response.content.messages[0].threadId }
       - name: sent
         request:
           method: POST
           url: https://gmail.googleapis.com/upload/gmail/v1/users/me/messages/send
-          query: {uploadType: media}
-          headers: {Content-Type: message/rfc822}
+          query: {uploadType: '${ if $steps.thread then "multipart" else "media" end }'}
+          headers: {Content-Type: '${ if $steps.thread then "multipart/related; boundary=\"=_related\"" else "message/rfc822" end }'}
           # Each part is a list of lines. Base64 cannot contain a boundary. Long text is cut in stages, because each cut reads all of it.
           text: |-
             ${ def pieces($size): range(0; length; $size) as $start | .[$start:$start + $size];
@@ -769,8 +789,11 @@ operations:
                  else ["Content-Type: multipart/\($kind); boundary=\"=_\($kind)\"", "", (.[] | "--=_\($kind)", .[]), "--=_\($kind)--"] end;
                [(select(.text != null or .html == null) | .text // "" | body("text/plain")), (.html | values | body("text/html"))]
                | [multipart("alternative"), ($steps.files[] | attachment)]
-               | $steps.headers + multipart("mixed") | join("\r\n") }
+               | $steps.headers + multipart("mixed")
+               | if $steps.thread then
+                   [["Content-Type: application/json", "", ({threadId: $steps.thread} | tojson)], ["Content-Type: message/rfc822", ""] + .]
+                   | multipart("related")[2:]
+                 else . end
+               | join("\r\n") }
           confirm: ${ $response.content | .id and .threadId }
-    output:
-      id: ${ $steps.sent.id }
-      recipients: ${ $steps.recipients }
+    output: '${ {id: $steps.sent.id, recipients: $steps.recipients} }'
