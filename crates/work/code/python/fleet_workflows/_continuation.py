@@ -6,36 +6,29 @@ from typing import Any
 
 from ._errors import UsageError
 from ._shapes import Shape
-from ._values import Place, _checked_key, _members, encode, is_of_pydantic, place_text, refuse
+from ._values import Place, _checked_key, _members, encode, is_of_pydantic, refuse
 
 _ADVICE = "pass it as it is in `job.input`, or convert it in the function instead of its class"
 ABSENT = object()
 
 
-def check_conversions(next_input: Any, own_input: Any, shape: Shape, place: Place) -> str | None:
-    """Refuses an invalid input, and a converted value of this job that would be converted again.
-
-    Returns a warning for another value that each conversion changes, because it may be new or derived.
-    """
+def check_conversions(next_input: Any, own_input: Any, shape: Shape, place: Place) -> None:
+    """Refuses an invalid input, and a converted value of this job that would be converted again."""
     once = converted(next_input, shape, place)
     if once == next_input:
-        return None
+        return
     own_converted = converted(own_input, shape, place)
     twice = ABSENT
     # A validator need not accept its own result.
     with suppress(Exception):
         twice = converted(once, shape, place)
 
-    doubt = None
     for path in _changed_paths(next_input, once, ()):
         given = value_at(next_input, path)
         if given == value_at(own_input, path) or value_at(once, path) == value_at(twice, path):
             continue
         if given == value_at(own_converted, path):
             refuse(place + path, f"would be converted a second time; {_ADVICE}")
-        if twice is not ABSENT:
-            doubt = f"{place_text(place + path)} changes each time that it is read; if it is converted, {_ADVICE}"
-    return doubt
 
 
 def converted(input: dict[str, Any], shape: Shape, place: Place) -> Any:

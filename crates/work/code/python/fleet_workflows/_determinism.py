@@ -52,19 +52,6 @@ def mentions_chance(sources: Iterable[str]) -> bool:
 
 
 @contextmanager
-def unwatched() -> Iterator[None]:
-    """Surrounds a trial whose values never reach the workflow."""
-    previous = sys.getprofile()
-    if is_watched := isinstance(getattr(previous, "__self__", None), _Watch):
-        sys.setprofile(None)
-    try:
-        yield
-    finally:
-        if is_watched:
-            sys.setprofile(previous)
-
-
-@contextmanager
 def watching(root: str, complain: Callable[[str], None]) -> Iterator[None]:
     """Reports such calls by the files in `root`. It gives way to a profiler, which could not be restored."""
     previous = sys.getprofile()

@@ -1,7 +1,6 @@
 """Reads what a user's function takes and returns, and calls it as a step."""
 
 import inspect
-import sys
 from collections.abc import Callable, Coroutine
 from copy import deepcopy
 from functools import cached_property, lru_cache, partial
@@ -10,7 +9,7 @@ from types import FunctionType, SimpleNamespace
 from typing import Any
 
 from ._closures import may_be_in_loop, variables, with_variables
-from ._errors import UsageError, warn
+from ._errors import UsageError
 from ._hints import Program, resolve, shape_of, with_default
 from ._shapes import Record, Shape
 from ._step import Step, current_step
@@ -111,12 +110,6 @@ class Function:
             raise UsageError(f"{_HAS_RUN}: {error}") from None
         except Exception as error:
             raise UsageError(f"{_HAS_RUN}: {type(error).__name__}: {error}") from error
-
-        if f"{__package__}._pydantic" in sys.modules:
-            from ._inputs import lost_private
-
-            if loss := lost_private(value, restored, place):
-                warn(loss)
         return encoded
 
 

@@ -5,12 +5,11 @@ Plain values are not compared: they are input that the receiver has yet to conve
 
 from collections.abc import Iterator
 from contextlib import suppress
-from functools import cached_property, lru_cache
+from functools import cached_property
 from types import FunctionType
 from typing import Any
 
 from ._errors import UsageError
-from ._hints import shape_of
 from ._shapes import Shape
 from ._values import (
     Place,
@@ -39,41 +38,6 @@ def change_of(value: Any, shape: Shape, place: Place) -> str | None:
     except Exception as error:
         return f"{place_text(place)} cannot be restored: {type(error).__name__}: {error}"
     return None
-
-
-def change_by_own_class(value: Any, place: Place) -> str | None:
-    """Like `change_of` for an unknown receiver, which is taken to declare the classes of the instances."""
-    if _is_instance(value):
-        return change_of(value, _shape_of_class(value.__class__), place)
-    for key, part in _parts(value).items():
-        if change := change_by_own_class(part, (*place, key)):
-            return change
-    return None
-
-
-def lost_private(value: Any, restored: Any, place: Place) -> str | None:
-    """Describes the first private attribute of a model in `value` that differs in its copy from JSON."""
-    for name, attribute in (getattr(value, "__pydantic_private__", None) or {}).items():
-        # A value that cannot be compared counts as lost.
-        with suppress(Exception):
-            if _has_same_data(attribute, getattr(restored, name, None), {}):
-                continue
-        return f"{place_text((*place, name))} is private, so its value is lost; {_FIELD_ADVICE}"
-
-    copies = _parts(restored)
-    for key, part in _parts(value).items():
-        if not isinstance(part, str | int | float) and (loss := lost_private(part, copies.get(key), (*place, key))):
-            return loss
-    return None
-
-
-@lru_cache(maxsize=1024)
-def _shape_of_class(cls: Any) -> Shape:
-    try:
-        return shape_of(cls)
-    except Exception:
-        # No receiver can declare this class, so it reads plain JSON.
-        return Shape()
 
 
 def _is_instance(value: Any) -> bool:

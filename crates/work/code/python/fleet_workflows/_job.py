@@ -150,8 +150,7 @@ class Job(Steps):
             from ._continuation import check_conversions
 
             own_input = self._run.original_input or {}
-            if doubt := check_conversions(encoded, own_input, workflow._function.parameters, (subject,)):
-                self._run.warn(doubt)
+            check_conversions(encoded, own_input, workflow._function.parameters, (subject,))
         self._run.successor = Successor(encoded)
         return cast("_Output", self._run.successor)
 

@@ -15,12 +15,6 @@ def subclasses(base: type) -> list[Any]:
     return list(found.values())
 
 
-def models() -> list[Any]:
-    """The classes of Pydantic's models."""
-    base = getattr(sys.modules.get("pydantic.main"), "BaseModel", None)
-    return subclasses(base) if base else []
-
-
 def fields_of(cls: Any) -> dict[str, Any]:
     """The fields of a model or dataclass. It runs no code of the class."""
     for name in ("__pydantic_fields__", "model_fields", "__dataclass_fields__"):

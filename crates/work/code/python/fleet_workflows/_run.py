@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine, Sequence
 from contextlib import nullcontext
 from contextvars import Context
 from copy import deepcopy
-from functools import cached_property, partial
+from functools import partial
 from threading import get_ident
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, NoReturn, TypeVar
 
@@ -25,7 +25,6 @@ from ._task_options import running_request
 from ._threads import independent_copy, occupied_threads, run_on_thread, watch_threads
 
 if TYPE_CHECKING:
-    from ._reparsing import ChildInputs
     from ._saga import Saga
 
 _T = TypeVar("_T", covariant=True)
@@ -127,7 +126,6 @@ class Run:
         self.named_leftovers: set[str] = set()
         """The background work that a warning has named."""
         self._cancelled_children: dict[str, Future[Any]] = {}
-        self._arguments: dict[str, Any] = {}
         self._signals: dict[str, StopSignal] = {}
         self.futures: list[Future[Any]] = []
         """All requested steps, if the workflow has a cleanup."""
@@ -153,31 +151,6 @@ class Run:
     @property
     def request_count(self) -> int:
         return len(self._names)
-
-    def second_conversion(self, input: Any, receiver: Shape | None, subject: str) -> str | None:
-        """Describes a value in the JSON `input` of a child job that this job may have converted already."""
-        # Only dataclasses and models convert values, and Pydantic imports this module too.
-        return self._child_inputs.doubt(input, receiver, (subject,)) if input and "dataclasses" in sys.modules else None
-
-    @cached_property
-    def _child_inputs(self) -> "ChildInputs":
-        from ._reparsing import ChildInputs
-
-        return ChildInputs(self.original_input, self._arguments, self.workflow._function.globals, self._root)
-
-    @cached_property
-    def _uses_secrets(self) -> bool:
-        from ._masks import uses_secrets
-
-        return uses_secrets(self.workflow._function.globals)
-
-    def _warn_about_mask(self, subject: str, value: Any, function: Any = None) -> None:
-        if "pydantic.types" in sys.modules and self._uses_secrets:
-            from ._masks import has_mask
-
-            if has_mask(value, function):
-                advice = "exclude it from the dump, and read the secret in the step with `step.secret`"
-                self._report_once(warn, f"{subject} has the mask of a secret in place of its value; {advice}")
 
     def execute(self, job: object, results: list[Message]) -> Message:
         """Runs the function to its end, and returns the last turn."""
@@ -207,7 +180,6 @@ class Run:
     def take_notices(self) -> Message:
         """The member `notices` of the turn that ends, if it has some."""
         notices, self.notices = self.notices, []
-        self._warn_about_mask("a state or response", notices)
         return {"notices": notices} if notices else {}
 
     def set_state(self, state: Any) -> None:
@@ -224,7 +196,6 @@ class Run:
             if self.successor and value is not self.successor:
                 raise UsageError("`job.continue_as_new` does not end the function; return its value")
             end = {"value": self.successor.input if self.successor else self.workflow._output(value)}
-            self._warn_about_mask("the workflow's result", end)
         except BaseException as error:
             end = {"error": self._report(error)}
             if self.skipped_compensation:
@@ -234,8 +205,7 @@ class Run:
 
     def _call_workflow(self, job: object) -> Any:
         try:
-            self._arguments = self.workflow._arguments(self.original_input)
-            return self.workflow._function.function(job, **self._arguments)
+            return self.workflow._function.function(job, **self.workflow._arguments(self.original_input))
         except (Exception, Cancelled):
             # The end of the job would stop the protected steps.
             self.finish_work([future for future in self.futures if future._is_protected])
@@ -305,11 +275,8 @@ class Run:
         self._names.add(name)
         if "cleanup" in request and name not in self._results:
             self._warn_about_leftovers(request)
-        if name not in self._results:
-            if call:
-                self._calls[name] = call(), request
-            function = self._calls[name][0]._function.function if call else None
-            self._warn_about_mask(f"the step at {request['at']}", request, function)
+        if call and name not in self._results:
+            self._calls[name] = call(), request
         future: Future[Any] = Future(self, request, shape)
         if self._has_cleanup:
             self.futures.append(future)
@@ -422,7 +389,6 @@ class Run:
             complete = partial(self._complete, step._signal, request.get("timeout"))
             run = partial(call.run, step, complete, lambda problem: self._report_once(warn, f"{problem} ({at})"))
             value = flushing_files(name, run)
-            self._warn_about_mask(f"the result of the step at {at}", value)
             read = secrets_read(secrets)
             return {"name": name, "value": value} | ({"read": read} if read else {})
         except BaseException as error:

@@ -164,7 +164,6 @@ class Start:
         shape = _ANY
         change = None
         subject = f"the input of `{name}`"
-        is_by_name = isinstance(workflow, str)
         if isinstance(workflow, Invocation):
             if input is not None:
                 raise UsageError("`with_input` has already given the input; remove the other one")
@@ -178,19 +177,10 @@ class Start:
                     raise UsageError(change)
                 # Earlier releases accept this input, also in tests.
                 self._run.warn(change)
-            elif doubt := self._run.second_conversion(encoded, workflow._function.parameters, subject):
-                self._run.warn(doubt)
             input = encoded
             workflow, version, shape = workflow.name, workflow.version, workflow._function.result
         members = {"workflow": text(workflow, "workflow")}
         members["input"] = encode({} if input is None else input, (subject,))
-        if is_by_name and input is not None:
-            from ._inputs import change_by_own_class
-
-            # The receiver may read plain JSON, so this is no error.
-            change = change_by_own_class(input, (subject,))
-            if change := change or self._run.second_conversion(members["input"], None, subject):
-                self._run.warn(f"if `{workflow}` declares the same class, {change}")
         if version is not None:
             members["version"] = text(version, "version")
         return self._request(kind, name, members, shape if kind == "child" else _ANY)

@@ -2,7 +2,6 @@
 
 import io
 import unittest
-import warnings
 from collections.abc import Callable
 from contextlib import redirect_stderr
 from contextvars import copy_context
@@ -11,7 +10,7 @@ from decimal import Decimal
 from functools import cached_property
 from threading import Event, Lock
 from typing import Any
-from unittest.mock import Mock, patch
+from unittest.mock import Mock
 
 from fleet_workflows import Job, Step, UsageError, testing, workflow
 from fleet_workflows._run import Host, Run
@@ -129,21 +128,7 @@ class LongJobs(unittest.TestCase):
             return log.getvalue()
 
         self.assertRaisesRegex(testing.WorkflowFailed, "cents` would be converted a second time", log_of, 500)
-        self.assertIn("`prices[0].cents` changes each time", log_of(501))
-        self.assertEqual(log_of(5), "")
-
-    def test_instance_for_a_child_by_name_is_checked_with_its_own_class(self) -> None:
-        def log_of(value: object) -> str:
-            with redirect_stderr(io.StringIO()) as log:
-                turn = last_turn(lambda job: job.child("a", "t/pay", {"it": value}), {"a": 1})
-            self.assertEqual(turn["end"], {"value": 1})
-            return log.getvalue()
-
-        used = Cursor(1)
-        used.seen.append(1)
-        self.assertIn("`it.cents` would change", log_of(Price(5)))
-        self.assertIn("`it.seen` is no field", log_of(used))
-        self.assertEqual(log_of([Cursor(1), {"cents": 5}]), "")
+        self.assertEqual(log_of(501) + log_of(5), "")
 
     def test_attribute_is_compared_by_its_state(self) -> None:
         class Tally:
@@ -200,23 +185,12 @@ class LongJobs(unittest.TestCase):
         self.assertIn("`cursor.seen` is no field", log.getvalue())
         self.assertIn("`price.cents` would change", log.getvalue())
 
-    def test_client_warns_about_an_instance_in_untyped_input(self) -> None:
-        @workflow("t/pay")
-        def pay(job: Job, price: Price) -> None: ...
-
-        with patch("fleet_workflows.client.jobs.submit") as submit, warnings.catch_warnings(action="error"):
-            for receiver in (pay, "t/pay"):
-                Client.submit(Mock(), receiver, {"price": {"cents": 5}})
-                with self.assertWarnsRegex(UserWarning, "`price.cents` would change") as warned:
-                    Client.submit(Mock(), receiver, {"price": Price(5)})
-                self.assertEqual(warned.filename, __file__)
-        self.assertEqual(submit.call_count, 4)
-
     def test_client_refuses_an_instance_that_would_change(self) -> None:
         @workflow("t/pay")
         def pay(job: Job, price: Price) -> None: ...
 
         self.assertRaisesRegex(Exception, "`price.cents` would change", Client.submit, Mock(), pay.with_input(Price(5)))
+        self.assertRaisesRegex(Exception, "`price.cents` would change", Client.submit, Mock(), pay, {"price": Price(5)})
 
     def test_cancelled_child_that_has_completed_is_named(self) -> None:
         def racing(job: Job) -> None:

@@ -142,43 +142,6 @@ class Models(unittest.TestCase):
         model = create_model("Keys", keys=deque[SecretStr])(keys=["key"])
         self.assertRaisesRegex(UsageError, "is a secret", encode, model, ("it",))
 
-    def test_dump_that_a_child_would_convert_again_is_named(self):
-        model = create_model("Price", cents=Annotated[int, AfterValidator(lambda euros: euros * 100)], unit=str)
-
-        @workflow("t/pay")
-        def pay(job, price: model | None = None, cents: Decimal = Decimal(0)): ...
-
-        def log_of(child, input_for):
-            def parent(job, price: model):
-                job.child("c", child, input_for(price))
-
-            with redirect_stderr(io.StringIO()) as log:
-                run(parent, input=unparsed, results={"c": None})
-            return log.getvalue()
-
-        unparsed = {"price": {"cents": 5, "unit": "EUR"}}
-        for child in (pay, "t/pay"):
-            self.assertIn("`price.cents` would be converted", log_of(child, lambda it: {"price": it.model_dump()}))
-            self.assertEqual(log_of(child, lambda it: {"cents": it.cents}), "")
-            self.assertEqual(log_of(child, lambda _: unparsed), "")
-
-    def test_dump_of_a_model_that_the_workflow_builds_is_named(self):
-        def log_of(validator, is_by_name, field):
-            made = (UUID, Field(default_factory=lambda: uuid4()))
-            model = create_model("Fee", id=made, **{field: Annotated[int, AfterValidator(validator)]})
-
-            @workflow("t/pay")
-            def pay(job, fee: model): ...
-
-            input = {"fee": model(**{field: 5}).model_dump(exclude={"id"}) if field == "due" else {field: -5}}
-            with redirect_stderr(io.StringIO()) as log:
-                run(lambda job: job.child("c", "t/pay" if is_by_name else pay, input), results={"c": None})
-            return log.getvalue()
-
-        for is_by_name in (False, True):
-            self.assertIn("`fee.due` would be converted", log_of(lambda euros: euros * 100, is_by_name, "due"))
-            self.assertEqual(log_of(lambda size: abs(size), is_by_name, "size"), "")
-
     def test_private_generator_is_not_lost(self):
         class Pages(BaseModel):
             _rest = PrivateAttr(None)
@@ -191,20 +154,6 @@ class Models(unittest.TestCase):
         for function in (lambda job: job.continue_as_new({"pages": read()}), lambda job: bool(job.step("s", read))):
             self.assertRaisesRegex(testing.WorkflowFailed, "_rest` is (no field|not written)", run, function)
 
-    def test_lost_private_attribute_of_a_result_is_named(self):
-        class Page(BaseModel):
-            _cursor = PrivateAttr(0)
-
-        def read(cursor) -> list[Page]:
-            page = Page()
-            page._cursor = cursor
-            return [page, page]
-
-        for cursor in (0, 1):
-            with redirect_stderr(io.StringIO()) as log:
-                run(lambda job, cursor=cursor: len(job.step("s", read, cursor)))
-            self.assertEqual(log.getvalue().count("_cursor` is private"), cursor)
-
     def test_default_may_convert_a_given_time(self):
         epoch = create_model("Epoch", year=(int, Field(default_factory=lambda: time.gmtime(0).tm_year)))
 
@@ -213,20 +162,19 @@ class Models(unittest.TestCase):
 
         self.assertEqual(testing.run(workflow("t/year")(year), {"start": {}}).output, 1970)
 
-    def test_mask_in_a_plain_text_is_named(self):
-        login = create_model("Login", key=SecretStr)(key="Q")
-        dump = login.model_dump(mode="json")
-        for function, count in [
-            (lambda job: job.step("s", len, dump), 1),
-            (lambda job: job.step("s", lambda: len(dump)), 1),
-            (lambda job: len(job.step("s", lambda: login.model_dump_json())), 1),
-            (lambda job: job.detach("c", "t/c", dump), 1),
-            (lambda job: f"Bearer {login.key}", 1),
-            (lambda job: ["*" * 20, "**********1234"], 0),
-        ]:
-            with redirect_stderr(io.StringIO()) as log:
-                run(function)
-            self.assertEqual(log.getvalue().count("the mask of a secret"), count)
+    def test_correct_program_with_secrets_and_validators_gets_no_warning(self):
+        model = create_model("Fee", cents=Annotated[int, AfterValidator(lambda euros: euros * 100)], key=SecretStr)
+
+        @workflow("t/pay")
+        def pay(job, fee: model): ...
+
+        def parent(job):
+            job.child("c", pay, {"fee": {"cents": 5, "key": "a"}})
+            return "*" * 10
+
+        with redirect_stderr(io.StringIO()) as log:
+            run(parent, results={"c": None})
+        self.assertEqual(log.getvalue(), "")
 
     def test_clock_that_pydantic_calls_is_noticed(self):
         stamp = create_model("Stamp", at=(object, Field(default_factory=datetime.now)))

@@ -5,13 +5,11 @@ import math
 import os
 import socket
 import threading
-import warnings
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Self, TypedDict, TypeVar, Unpack, overload
 
 from .._definitions import Invocation, Workflow
-from .._inputs import change_by_own_class
 from . import jobs, settings, worker
 from .approvals import Approvals
 from .errors import invalid
@@ -41,13 +39,10 @@ class _Submission(TypedDict, total=False):
 def _change_of(workflow: str | NamedWorkflow, input: object) -> str | None:
     """Describes how an instance in `input` would change before `workflow` gets it."""
     try:
-        if isinstance(workflow, Workflow):
-            return workflow._change_of(input)
-        change = change_by_own_class(input, ("the input",))
+        return workflow._change_of(input) if isinstance(workflow, Workflow) else None
     except RecursionError:
         # The request refuses a value that contains itself, with a better message.
         return None
-    return change and f"if `{workflow_name(workflow)}` declares the same class, {change}"
 
 
 class Client:
@@ -100,12 +95,12 @@ class Client:
         if isinstance(workflow, Invocation):
             if input is not None:
                 raise invalid("`with_input` has already given the input", "Remove the other one.")
-            if workflow._change:
-                raise invalid(workflow._change, "Correct the input or its class.")
-            input = workflow.input
+            input, change = workflow.input, workflow._change
             workflow = typed = workflow.workflow
-        elif change := _change_of(workflow, input):
-            warnings.warn(change, stacklevel=2)
+        else:
+            change = _change_of(workflow, input)
+        if change:
+            raise invalid(change, "Correct the input or its class.")
 
         parameters = {
             "workflow": workflow_name(workflow),
