@@ -15,7 +15,7 @@ from ._async_tasks import new_loop, owning_tasks
 from ._errors import warn
 from ._settings import length_ms
 from ._step import StopSignal
-from ._threads import PackageThread, loops
+from ._threads import PackageThread
 
 # A job has at most this many open steps, and each may wait in `asyncio.to_thread`.
 _THREADS_MAX = 1000
@@ -109,7 +109,6 @@ async def _outcome(coroutine: Coroutine[Any, Any, Any]) -> tuple[Any, BaseExcept
 def _running_loop() -> asyncio.AbstractEventLoop:
     loop = new_loop()
     loop.set_default_executor(_Executor(_THREADS_MAX))
-    loops[:] = [loop]
     PackageThread(target=_keep_running, args=(loop,), daemon=True).start()
     return loop
 

@@ -16,7 +16,6 @@ from ._project import PYPROJECT, find_project, read_text
 from ._windows import has_exact_case
 
 _ADVICE = "move it there, or declare it as a library in `dependencies`"
-_EXIT_HOOK = re.compile(r"^[ \t]*(@?atexit\.register|from atexit import register)\b", re.MULTILINE)
 _READS_VERSION = re.compile(r"importlib(\.| import .*)metadata")
 
 
@@ -69,9 +68,6 @@ def pack(layout: Layout) -> dict[str, Any]:
         raise UsageError(f"Fleet needs the name {MANIFEST}; rename that file")
     if layout.project is None:
         _warn_about_ignored_project(layout.main, program.libraries())
-    for name, source in program.files.items():
-        if name.endswith(".py") and _EXIT_HOOK.search(source):
-            warn(f"{name} has an exit hook, which may be cut off or never run; do its work in a step, and remove it")
 
     if needs_manifest(layout):
         program.files |= _distribution(layout, program.files) | {MANIFEST: layout.manifest.text()}

@@ -8,7 +8,6 @@ import atexit
 import json
 import os
 import sys
-from collections.abc import Callable
 from contextvars import Context, copy_context
 from threading import Thread, Timer
 from typing import IO, Any, NoReturn
@@ -21,7 +20,7 @@ from ._files import finish_files, watch_files
 from ._job import Job
 from ._load import install, load, new_folder
 from ._run import Host, Message, Run
-from ._threads import deferred_call, late_timers, occupied_threads, other_threads, own_work
+from ._threads import late_timers, occupied_threads, other_threads, own_work
 
 # How long exit hooks may take. The robot kills the process a little later.
 _EXIT_SECONDS_MAX = 1
@@ -101,7 +100,6 @@ class _Process:
         self._imported = Context()
         self._mentions_chance = False
         self._threads_of_import: list[Thread] = []
-        self._has_started_programs: Callable[[], bool] = lambda: False
 
     def prepare(self, message: Message) -> None:
         """Answers `pack`, `install` or `load`."""
@@ -160,32 +158,17 @@ class _Process:
         """Returns whether there are some. Those of libraries stay, because they serve pools and logs."""
         threads = other_threads(self._threads_of_import)
         found = {work for thread, frame in threads.items() if (work := own_work(thread, frame, self._root))}
-        if unnamed := found - run.named_leftovers:
-            warn(f"the end of the job cuts off {', '.join(sorted(unnamed))}; join each thread in its step")
-            run.named_leftovers |= unnamed
-        self._report_deferred_work(run)
+        if unnamed := found - run.named_threads:
+            warn(f"the end of the process will cut off {', '.join(sorted(unnamed))}; join each thread in its step")
+            run.named_threads |= unnamed
         return bool(found)
-
-    def _report_deferred_work(self, run: Run) -> None:
-        """The job may leave this process now, which may then end."""
-        threads = other_threads(self._threads_of_import)
-        found = (
-            own_work(thread, frame, self._root) or deferred_call(thread, run._results)
-            for thread, frame in threads.items()
-        )
-        if unnamed := set(filter(None, found)) - run.named_leftovers:
-            run.named_leftovers |= unnamed
-            warn(f"a step has left {', '.join(sorted(unnamed))}, which may act late or never; finish it in the step")
 
     def _exchange(self, requests: list[Message]) -> list[Message]:
         if self._run and self._run.may_leave_robot(requests):
-            self._report_deferred_work(self._run)
+            self._report_own_threads(self._run)
         left = self._run.left if self._run else {}
         notices = self._run.take_notices() if self._run else {}
-        turn: Message = {"type": "turn", "requests": requests}
-        if self._has_started_programs() and any("cleanup" in request for request in requests):
-            turn["hasStartedPrograms"] = True
-        self._send(turn | ({"left": left} if left else {}) | notices)
+        self._send({"type": "turn", "requests": requests} | ({"left": left} if left else {}) | notices)
         return self._receive_results(is_waiting=True)
 
     def _receive_results(self, is_waiting: bool = False) -> list[Message]:
@@ -216,10 +199,6 @@ class _Process:
         message["folder"] = message.get("folder") or self._first_directory
         host = Host(self._root, self._imported, self._exchange, warn, self._mentions_chance, self._send_progress)
         self._run = Run(self._workflows[message["workflow"]], message, host)
-        if self._run._has_cleanup:
-            from ._leftovers import has_started_programs
-
-            self._has_started_programs = has_started_programs
 
     def _send_progress(self, progress: Message) -> None:
         if not self._channel.is_forked:

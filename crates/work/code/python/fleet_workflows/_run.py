@@ -22,7 +22,7 @@ from ._places import caller_outside, place
 from ._shapes import Shape
 from ._step import Step, StopSignal, current_step, secrets_read
 from ._task_options import running_request
-from ._threads import independent_copy, occupied_threads, run_on_thread, watch_threads
+from ._threads import independent_copy, run_on_thread, watch_threads
 
 if TYPE_CHECKING:
     from ._saga import Saga
@@ -121,10 +121,8 @@ class Run:
         self.newest_read = 0
         """The number of the latest request whose result the function has read. The first request has the number 1."""
         self._has_cleanup = "cleanup" in workflow._entry.get("settings", ())
-        self._earlier_threads = occupied_threads() if self._has_cleanup else []
-        self._has_failed_attempt = False
-        self.named_leftovers: set[str] = set()
-        """The background work that a warning has named."""
+        self.named_threads: set[str] = set()
+        """The threads of the program that a warning has named."""
         self._cancelled_children: dict[str, Future[Any]] = {}
         self._signals: dict[str, StopSignal] = {}
         self.futures: list[Future[Any]] = []
@@ -273,8 +271,6 @@ class Run:
         while name in self._names:
             self._next_turn()
         self._names.add(name)
-        if "cleanup" in request and name not in self._results:
-            self._warn_about_leftovers(request)
         if call and name not in self._results:
             self._calls[name] = call(), request
         future: Future[Any] = Future(self, request, shape)
@@ -291,17 +287,6 @@ class Run:
     def may_leave_robot(self, requests: list[Message]) -> bool:
         """Whether the job may wait without this process after a turn with `requests`."""
         return not self._calls and not any(request["kind"] in ("call", "emit", "detach") for request in requests)
-
-    def _warn_about_leftovers(self, request: Message) -> None:
-        # After successful steps, a cleanup often just stops a server.
-        if not ("undoes" in request or self._has_failed_attempt or self.is_cancelled):
-            return
-
-        from ._leftovers import leftovers
-
-        if found := set(leftovers(self._root, self._earlier_threads, set(self._signals))) - self.named_leftovers:
-            self.named_leftovers |= found
-            self.warn(f"the cleanup may overtake {', '.join(sorted(found))}; end such work in its step")
 
     def first(self, futures: Sequence[Future[Any]]) -> Future[Any]:
         """Waits for one of `futures`, and returns the one that ended first. All of them count as awaited."""
@@ -394,7 +379,6 @@ class Run:
         except BaseException as error:
             from ._reports import describe, note_secrets, report
 
-            self._has_failed_attempt = True
             note_secrets(secrets)
             return {"name": name, "error": report(error, self._root, at=at) | {"exception": describe(error)}}
         finally:

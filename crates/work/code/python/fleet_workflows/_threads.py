@@ -7,7 +7,7 @@ the context variables of the import, such as the rounding of `decimal`, but only
 import os
 import sys
 from collections import deque
-from collections.abc import Callable, Container
+from collections.abc import Callable
 from contextvars import Context
 from functools import cache
 from queue import SimpleQueue
@@ -15,30 +15,22 @@ from threading import Thread, Timer, get_ident
 from threading import enumerate as living_threads
 from types import FrameType
 from typing import Any, TypeVar
-from weakref import WeakKeyDictionary, WeakSet
+from weakref import WeakKeyDictionary
 
 from ._places import PACKAGE, file_name, is_own, is_own_file
-from ._step import current_step
 
 _T = TypeVar("_T")
 _Work = tuple[Callable[[], Any], Callable[[Any], None]]
-
-# The modules whose background work only opens, checks and closes the connections of a pool.
-_CONNECTION_POOLS = ("psycopg_pool", "asyncpg.pool", "aiohttp.connector")
 
 # An entry for each thread that waits for work. The thread that ended last is used first.
 _idle: deque[SimpleQueue[_Work]] = deque()
 if sys.platform != "win32":
     os.register_at_fork(after_in_child=_idle.clear)
 
-# The event loop of the steps, once one has needed it.
-loops: list[Any] = []
-# The places at which the user's own code has set timers of that loop that have outlived their steps.
+# The places at which the user's own code has set timers of the event loop that have outlived their steps.
 late_timers: set[str] = set()
-# The tasks and timers of that loop that maintain pools of connections.
-pool_upkeep: WeakSet[Any] = WeakSet()
-# The file and the step that have started each thread.
-starters: WeakKeyDictionary[Thread, tuple[str, str | None]] = WeakKeyDictionary()
+# The file that has started each thread.
+starters: WeakKeyDictionary[Thread, str] = WeakKeyDictionary()
 
 
 class PackageThread(Thread):
@@ -79,7 +71,7 @@ def watch_threads() -> None:
     start = Thread.start
 
     def note_and_start(self: Thread) -> None:
-        starters[self] = sys._getframe(1).f_code.co_filename, current_step.get()
+        starters[self] = sys._getframe(1).f_code.co_filename
         start(self)
 
     Thread.start = note_and_start  # type: ignore[method-assign]
@@ -96,21 +88,11 @@ def other_threads(ignored: list[Thread]) -> dict[Thread, FrameType]:
     }
 
 
-def is_in_connection_pool(frame: FrameType | None) -> bool:
-    return frame is not None and str(frame.f_globals.get("__name__")).startswith(_CONNECTION_POOLS)
-
-
 def own_work(thread: Thread, frame: FrameType, root: str) -> str | None:
     """Describes `thread` if it runs a function of the program in `root`, or if that program has started it."""
     if function := outermost_own_function(frame, root):
         return f"a thread that still runs {function}"
-    return f"the thread `{thread.name}`" if thread in starters and is_own_file(starters[thread][0], root) else None
-
-
-def deferred_call(thread: Thread, steps: Container[str]) -> str | None:
-    """Describes `thread` if it is a timer that one of `steps` has set, as that of a debounced function."""
-    step = starters[thread][1] if isinstance(thread, Timer) and thread in starters else None
-    return f"the thread `{thread.name}`" if step is not None and step in steps else None
+    return f"the thread `{thread.name}`" if thread in starters and is_own_file(starters[thread], root) else None
 
 
 def outermost_own_function(frame: FrameType | None, root: str) -> str | None:

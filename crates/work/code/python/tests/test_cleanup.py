@@ -252,7 +252,7 @@ class StopTest(ProcessTest):
 
 
 class ThreadTest(ProcessTest):
-    def leaving(self, function, timeout="1h", at_import=""):
+    def leaving(self, function, timeout="1h"):
         process = self.started(f"""
             import asyncio, threading
 
@@ -263,10 +263,6 @@ class ThreadTest(ProcessTest):
                 started.set()
                 released.wait()
 
-            def plain():
-                threading.Thread(target=book).start()
-                started.wait()
-
             async def returns():
                 asyncio.get_running_loop().run_in_executor(None, book)
                 started.wait()
@@ -274,8 +270,6 @@ class ThreadTest(ProcessTest):
             async def fails():
                 await returns()
                 raise OSError
-
-            {at_import}
 
             @workflow("t/w", cleanup="1m")
             def trip(job):
@@ -303,84 +297,13 @@ class ThreadTest(ProcessTest):
         self.assertEqual(process.run("book")["error"]["title"], "OSError")
         self.assertIn("has stopped waiting", str(process.logs))
 
-    def test_compensation_ignores_a_thread_of_the_import(self):
-        process = self.leaving("lambda: None", at_import="plain()")
-        turn = process.advance({"name": "book", "value": None})
-        self.assertIn("undoes", turn["requests"][0])
-        self.assertEqual(process.logs, [])
-
     def test_return_before_a_thread_is_named(self):
         process = self.leaving("returns")
         process.run("book")
         self.assertIn("has returned before a thread", str(process.logs))
 
-    def test_compensation_names_a_thread_that_it_may_overtake(self):
-        process = self.leaving("plain")
-        process.run("book")
-        process.advance({"name": "book", "value": None})
-        self.assertIn("may overtake a thread that still runs `book` in main.py", str(process.logs))
-
 
 class LeftoverTest(ProcessTest):
-    def log_after(self, work, end="raise OSError", at_import=""):
-        process = self.started(f"""
-            import asyncio, multiprocessing.pool, os, subprocess, sys, threading
-            from concurrent.futures import ThreadPoolExecutor
-
-            pool = ThreadPoolExecutor(1, "pool")
-            # Its readers end with this process.
-            pipe, writer = os.pipe()
-
-            def own():
-                os.read(pipe, 1)
-
-            async def later():
-                asyncio.get_running_loop().call_later(1000, print)
-                raise OSError
-
-            def reach(function):
-                thread = next(each for each in threading.enumerate() if each.name == "pool_0")
-                while sys._current_frames()[thread.ident].f_code.co_qualname != function:
-                    os.sched_yield()
-
-            def book():
-                global kept
-                {work}
-                {end}
-
-            {at_import}
-
-            @workflow("t/w", cleanup="1m")
-            def trip(job):
-                with job.saga() as saga:
-                    saga.undo("book", lambda: None)
-                    job.step("book", book)
-        """)
-        process.advance()
-        self.assertIn(process.run("book").get("error", {}).get("title"), ("OSError", None))
-        turn = process.advance({"name": "book", "error": {"type": "x", "status": 500}})
-        self.assertIn("undoes", turn["requests"][0])
-        self.assertEqual("hasStartedPrograms" in turn, "subprocess" in work)
-        return "".join(text for _, _, text in process.logs)
-
-    def test_work_of_a_failed_step_is_named(self):
-        for work, name in {
-            "return later()": "a timer",
-            "threading.Timer(1000, print).start()": "the thread",
-            "pool.submit(os.read, pipe, 1); reach('_WorkItem.run')": "the thread `pool_0`",
-        }.items():
-            with self.subTest(work):
-                self.assertRegex(self.log_after(work), f"may overtake {name}")
-
-    def test_ended_idle_and_intended_work_is_not_named(self):
-        idle = "pool.submit(int).result(); reach('_worker'); kept = multiprocessing.pool.ThreadPool(1)"
-        self.assertEqual(self.log_after(f"subprocess.run('true'); {idle}"), "")
-        self.assertEqual(self.log_after("subprocess.Popen('cat', stdin=pipe)", end=""), "")
-
-    def test_work_of_a_successful_step_is_named(self):
-        self.assertIn("`pool_0`", self.log_after("pool.submit(os.read, pipe, 1); reach('_WorkItem.run')", end=""))
-        self.assertIn("may overtake the thread", self.log_after("threading.Timer(1000, print).start()", end=""))
-
     def test_process_with_background_work_serves_no_later_job(self):
         for work, is_left, warns in [
             ("asyncio.get_running_loop().call_later(1000, print)", True, True),
@@ -400,7 +323,3 @@ class LeftoverTest(ProcessTest):
             process.advance()
             self.assertEqual("hasChildren" in process.advance(process.run("s")), is_left, work)
             self.assertEqual("warning" in str(process.logs), warns, work)
-
-    def test_work_in_an_older_pool_is_named(self):
-        log = self.log_after("pool.submit(own); reach('own')", at_import="pool.submit(int).result(); reach('_worker')")
-        self.assertIn("still runs `own`", log)

@@ -2,7 +2,7 @@
 
 import gzip
 
-from robot import SDK, ProcessTest
+from robot import ProcessTest
 
 LIBRARY = """
 import asyncio, threading
@@ -52,51 +52,36 @@ class LossTest(ProcessTest):
             self.assertIn("value", process.advance({"name": winner, "value": None})["end"])
             self.assertEqual(str(process.logs).count("`pay` without its compensation"), count, winner)
 
-    def test_background_work_of_a_library_is_named_unless_it_maintains_a_pool(self) -> None:
-        for module, log in {"psycopg_pool.pool": r"^\[\]$", "mailer": "a task .*a timer .*the thread"}.items():
-            process = self.started(f"""
-                library = dict(__name__={module!r})
-                exec(compile({LIBRARY!r}, "library", "exec"), library)
+    def test_background_work_of_a_library_gets_no_warning(self) -> None:
+        process = self.started(f"""
+            library = dict(__name__="mailer")
+            exec(compile({LIBRARY!r}, "library", "exec"), library)
 
-                @workflow("t/w", cleanup="1m")
-                def order(job):
-                    with job.saga() as saga:
-                        saga.undo("book", lambda: None)
-                        job.step("book", lambda: library["connect"]())
-                        raise OSError
-            """)
-            process.advance()
-            self.assertIn("undoes", process.advance(process.run("book"))["requests"][0])
-            self.assertRegex(str(process.logs), log)
+            @workflow("t/w", cleanup="1m")
+            def order(job):
+                with job.saga() as saga:
+                    saga.undo("book", lambda: None)
+                    job.step("book", lambda: library["connect"]())
+                    raise OSError
+        """)
+        process.advance()
+        self.assertIn("undoes", process.advance(process.run("book"))["requests"][0])
+        self.assertEqual(process.logs, [])
 
-    def test_deferred_call_of_a_library_is_named_once(self) -> None:
-        timers = ("threading.Timer(1000, int); timer.start()", "get_running_loop().call_later(1000, int)")
-        for timer in timers:
-            library = f"import threading\nfrom asyncio import *\ndef save(): timer = {timer}; return timer"
-            for flush, end, count in (("", "", 1), ("", "job.sleep('s', '1d')", 1), (".cancel()", "", 0)):
-                process = self.started(f"""
-                    library = dict(__name__="debounce")
-                    exec(compile({library!r}, "library", "exec"), library)
+    def test_own_thread_is_named_once_before_a_wait(self) -> None:
+        process = self.started("""
+            import threading
 
-                    async def book():
-                        library["save"](){flush}
-
-                    @workflow("t/w")
-                    def order(job):
-                        job.step("book", book)
-                        {end}
-                """)
-                process.advance()
-                process.advance(process.run("book"))
-                self.assertEqual(str(process.logs).count("warning:"), count, (timer, flush, end))
-
-    def test_exit_hook_of_the_program_gets_a_warning(self) -> None:
-        for line, count in [("atexit.register(print)", 1), ("# atexit.register(print)", 0)]:
-            main = self.folder / "main.py"
-            main.write_text(f"import atexit\n{line}\n")
-            process = self.process()
-            process.ask("pack", sdk=SDK, path=str(main))
-            self.assertEqual(str(process.logs).count("main.py has an exit hook"), count, line)
+            @workflow("t/w")
+            def order(job):
+                job.step("book", lambda: threading.Timer(1000, int).start())
+                job.sleep("rest", "1d")
+        """)
+        process.advance()
+        process.advance(process.run("book"))
+        self.assertIn("will cut off the thread", str(process.logs))
+        self.assertTrue(process.advance({"name": "rest", "value": None})["hasChildren"])
+        self.assertEqual(str(process.logs).count("warning:"), 1)
 
     def test_exit_hooks_run_but_cannot_keep_the_process(self) -> None:
         process = self.started("""
