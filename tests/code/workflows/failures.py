@@ -41,9 +41,13 @@ def repeated(job: Job, outside: Outside) -> None:
     job.step("mail", visit, outside)  # the repeated name
 
 
+# Fleet notices a random value that the workflow draws itself, but not one from the import.
+STAMPS = iter([os.urandom(8).hex() for _ in range(100)])
+
+
 @workflow("test/changed", version="1.0.0")
 def changed(job: Job, outside: Outside) -> None:
-    job.step("stamp", stamp, outside, os.urandom(8).hex())  # the changed request
+    job.step("stamp", stamp, outside, next(STAMPS))  # the changed request
     job.approve("sign")
     job.step("after", visit, outside)
 

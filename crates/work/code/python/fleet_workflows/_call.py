@@ -24,7 +24,7 @@ class Call:
 
             self._snapshot = Snapshot(function.function)
 
-    def run(self, step: Step, complete: Complete, warn: Callable[[str], None]) -> Any:
+    def run(self, step: Step, complete: Complete, refuse: Callable[[str], None]) -> Any:
         """Makes one attempt with its own copy of the data, and returns the result as JSON."""
         args, kwargs = self._arguments if self._is_immutable else deepcopy(self._arguments)
         if self._snapshot is None:
@@ -35,4 +35,4 @@ class Call:
             function.function = restored
             return function.run(step, args, kwargs, complete)
 
-        return self._snapshot.attempt(run_restored, warn)
+        return self._snapshot.attempt(run_restored, refuse)

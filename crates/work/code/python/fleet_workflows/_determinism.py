@@ -136,13 +136,13 @@ def _is_constructor(frame: FrameType) -> bool:
 
 
 def _receiver(frame: FrameType, root: str) -> FrameType:
-    """The frame that gets the value which `frame` reads, also as a field of an instance that a library builds."""
+    """The frame that gets the value which `frame` reads, also as a field of a library's class that it instantiates."""
     caller = caller_outside(frame, _INTERMEDIARIES)
     is_for_instance = False
     while frame.f_back and not is_own(frame, root):
         if _module(frame) in ("logging", "importlib", __package__):
             return caller
-        is_for_instance |= _is_constructor(frame)
+        is_for_instance = _is_constructor(frame)
         frame = frame.f_back
     return frame if is_for_instance else caller
 

@@ -94,7 +94,7 @@ class Host(NamedTuple):
     """The context variables after the import. The workflow function and each attempt start from a copy."""
     exchange: Callable[[list[Message]], list[Message]]
     complain: Callable[[str], None]
-    """Reports a broken rule. It fails a test. A job only gets a warning, because it may be older than the rule."""
+    """Reports a broken rule: a test fails, and a job logs it."""
     watches_chance: bool = True
     """Whether to look for the clock and random values in the workflow function."""
     send_progress: Callable[[Message], None] | None = None
@@ -110,6 +110,9 @@ class Run:
         self._thread: int | None = None
         self._requests: list[Message] = []
         self._problems: set[str] = set()
+        # False for a job that has started before the rules were enforced.
+        self._enforces_rules: bool = start.get("enforcesRules", False)
+        self._chance_problem: str | None = None
         self._names: set[str] = set()
         self._calls: dict[str, tuple[Call, Message]] = {}
         self._results: dict[str, tuple[int, Message]] = {}
@@ -153,7 +156,7 @@ class Run:
     def execute(self, job: object, results: list[Message]) -> Message:
         """Runs the function to its end, and returns the last turn."""
         self._receive(results)
-        with watching(self._root, self._complain) if self._host.watches_chance else nullcontext():
+        with watching(self._root, self._note_chance) if self._host.watches_chance else nullcontext():
             end = independent_copy(self._host.context).run(self._end, job)
         self._report_losses()
         turn: Message = {"requests": self._requests, "end": end}
@@ -190,6 +193,7 @@ class Run:
         self._thread = get_ident()
         try:
             value = self._call_workflow(job)
+            self._require_no_chance()
             self._require_all_awaited()
             if self.successor and value is not self.successor:
                 raise UsageError("`job.continue_as_new` does not end the function; return its value")
@@ -223,6 +227,21 @@ class Run:
     def warn(self, problem: str) -> None:
         """Warns once about the current line of the workflow. A test does not fail."""
         self._report_once(warn, f"{problem} ({place(caller_outside(sys._getframe()), self._root)})")
+
+    def refuse(self, problem: str) -> None:
+        """Raises an error for a broken rule. A job that is older than the rule only logs it."""
+        self._complain(problem)
+        if self._enforces_rules:
+            raise UsageError(problem)
+
+    def _note_chance(self, problem: str) -> None:
+        """The error follows at the next step or the end, because a profile function that raises one is removed."""
+        self._complain(problem)
+        self._chance_problem = self._chance_problem or problem
+
+    def _require_no_chance(self) -> None:
+        if self._chance_problem:
+            self.refuse(self._chance_problem)
 
     def _complain(self, problem: str) -> None:
         self._report_once(self._host.complain, problem)
@@ -262,6 +281,8 @@ class Run:
     def request(self, request: Message, shape: Shape, call: Callable[[], Call] | None = None) -> Future[Any]:
         """Adds `request` to the current turn. `shape` is that of its result. A replay does not need `call`."""
         self.require_workflow()
+        if "cleanup" not in request:
+            self._require_no_chance()
         name, request["at"] = request["name"], place(caller_outside(sys._getframe()), self._root)
         if self.is_cancelled and "cleanup" not in request:
             request["afterCancel"] = True
@@ -370,9 +391,9 @@ class Run:
         try:
             call, request = self._calls[name]
             at = request["at"]
-            running_request.set((request, self._complain))
+            running_request.set((request, self.refuse))
             complete = partial(self._complete, step._signal, request.get("timeout"))
-            run = partial(call.run, step, complete, lambda problem: self._report_once(warn, f"{problem} ({at})"))
+            run = partial(call.run, step, complete, lambda problem: self.refuse(f"{problem} ({at})"))
             value = flushing_files(name, run)
             read = secrets_read(secrets)
             return {"name": name, "value": value} | ({"read": read} if read else {})

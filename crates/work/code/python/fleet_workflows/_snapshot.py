@@ -1,8 +1,8 @@
 """Keeps the lists, dicts, sets and dataclasses that a started function uses, as they were at its start.
 
-Other objects, such as clients, stay shared. So does a large value, because a loop over its items would copy it for each
-of them; a change of it gives a warning. A step must not change the workflow's variables, but a deployed program may
-depend on that. So changes of a copy reach the original when the attempt ends, with a warning.
+Other objects, such as clients, stay shared. So do the items of a large value, because a loop over them would copy all
+for each step. A step must not change the workflow's variables. In a job that is older than this rule, changes of a copy
+reach the original when the attempt ends.
 """
 
 from collections.abc import Callable, Iterable
@@ -25,18 +25,19 @@ class Snapshot:
     def __init__(self, function: Callable[..., Any]) -> None:
         self._function, self._variables = function, variables(function)
         self._kept: _Copies = {}
-        self._large: _Copies = {}
+        self._large: set[int] = set()
         for value in self._variables.values():
             if (copies := _copies(value)) is not None:
                 self._kept |= copies
             else:
-                self._large[id(value)] = value, copy(value)
+                self._kept[id(value)] = value, copy(value)
+                self._large.add(id(value))
 
-    def attempt(self, run: Callable[[Callable[..., Any]], Any], warn: Callable[[str], None]) -> Any:
+    def attempt(self, run: Callable[[Callable[..., Any]], Any], refuse: Callable[[str], None]) -> Any:
         """Passes the function to `run`, with its own copy of the data."""
         copies = {key: copy(kept) for key, (_, kept) in self._kept.items()}
-        for each in copies.values():
-            _replace_items(_container(each), copies)
+        for key in copies.keys() - self._large:
+            _replace_items(_container(copies[key]), copies)
         before = {key: copy(_container(each)) for key, each in copies.items()}
         originals = {id(copies[key]): original for key, (original, _) in self._kept.items()}
         values = {name: copies.get(id(value), value) for name, value in self._variables.items()}
@@ -45,10 +46,8 @@ class Snapshot:
         finally:
             for key, (original, _) in self._kept.items():
                 if not _is_same(before[key], after := _container(copies[key])):
-                    warn(f"a step changes a variable of the workflow, which a replay does not repeat; {_ADVICE}")
+                    refuse(f"a step changes a variable of the workflow, which a replay does not repeat; {_ADVICE}")
                     _apply_change(_container(original), before[key], after, originals)
-            if not all(_is_same(_container(value), _container(kept)) for value, kept in self._large.values()):
-                warn(f"a variable with more than {_ITEMS_MAX} items has changed since the start of a step; {_ADVICE}")
 
 
 def _container(value: Any) -> Any:

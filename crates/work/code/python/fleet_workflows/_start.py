@@ -175,8 +175,7 @@ class Start:
             if change := change or workflow._change_of(input):
                 if kind == "detach":
                     raise UsageError(change)
-                # Earlier releases accept this input, also in tests.
-                self._run.warn(change)
+                self._run.refuse(change)
             input = encoded
             workflow, version, shape = workflow.name, workflow.version, workflow._function.result
         members = {"workflow": text(workflow, "workflow")}

@@ -1,7 +1,7 @@
 """Notices when a step calls a task whose options it lacks, as a lambda does.
 
 The robot applies only the options in the step's request, and a later package must make the same request. So the call
-is a broken rule. It fails only when the mistake has changed the result: if the task has exceeded its timeout.
+is a broken rule. A job that is older than this rule fails only if the task has exceeded its timeout.
 """
 
 import inspect
@@ -51,11 +51,11 @@ def _begin(task: str, settings: dict[str, Any]) -> Callable[[Any], Any]:
     """Checks a call of `task`. Returns a function that passes its result on if it has come in time."""
     if (running := running_request.get()) is None:
         return lambda value: value
-    request, complain = running
+    request, refuse = running
     missing = {name: value for name, value in settings.items() if name not in request}
     advice = f"pass the task itself, as in `job.step(name, {task}, …)`, or give the step these options"
     if names := option_names(missing):
-        complain(f"a step calls the task `{task}` without its {names}; {advice} ({request['at']})")
+        refuse(f"a step calls the task `{task}` without its {names}; {advice} ({request['at']})")
     started, limit_ms = monotonic(), length_ms(missing["timeout"]) if "timeout" in missing else None
 
     def finish(value: Any) -> Any:

@@ -98,7 +98,7 @@ def run(
     Program.main = workflow._function.file
     start: Message = {"id": "test", "seed": "test", "startedMs": epoch_ms(now, "now")}
     start["scheduledMs"] = None if scheduled_at is None else epoch_ms(scheduled_at, "scheduled_at")
-    start |= {"site": site, "version": workflow.version}
+    start |= {"site": site, "version": workflow.version, "enforcesRules": True}
     start["input"] = workflow._input(input, "the input")
     folder = _temporary_folder() if folder is None else Path(os.path.abspath(folder))
     start["folder"] = str(folder)

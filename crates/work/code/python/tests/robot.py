@@ -81,10 +81,10 @@ class ProcessTest(unittest.TestCase):
         self.addCleanup(process.close)
         return process
 
-    def started(self, source, input=None):
+    def started(self, source, input=None, **start):
         """A process with a job of the workflow `t/w`. Line 2 of its file is the first line of `source`."""
         process = self.process()
         loaded = process.load({"main.py": HEADER + textwrap.dedent(source)})
         self.assertEqual(loaded["type"], "loaded", loaded)
-        process.start(input)
+        process.start(input, **start)
         return process

@@ -3,7 +3,7 @@
 import io
 import unittest
 from collections.abc import Callable
-from contextlib import redirect_stderr
+from contextlib import redirect_stderr, redirect_stdout
 from contextvars import copy_context
 from dataclasses import dataclass, field
 from decimal import Decimal
@@ -169,21 +169,21 @@ class LongJobs(unittest.TestCase):
 
         self.assertEqual(testing.run(parent, {"draft": {}}, results={"a": 1}).output, 1)
 
-    def test_changed_input_of_a_child_only_warns(self) -> None:
+    def test_changed_input_of_a_child_fails_unless_the_job_is_older(self) -> None:
         @workflow("t/pay")
         def pay(job: Job, price: Price | None = None, cursor: Cursor | None = None) -> None: ...
 
-        @workflow("t/parent")
-        def parent(job: Job) -> None:
-            used = Cursor(1)
-            used.seen.append(1)
-            job.child("a", pay, {"cursor": used})
-            job.child("b", pay.with_input(Price(5)))
-
-        with redirect_stderr(io.StringIO()) as log:
-            testing.run(parent, results={"a": None, "b": None})
-        self.assertIn("`cursor.seen` is no field", log.getvalue())
-        self.assertIn("`price.cents` would change", log.getvalue())
+        used = Cursor(1)
+        used.seen.append(1)
+        parents: dict[str, Callable[[Job], Any]] = {
+            "`cursor.seen` is no field": lambda job: job.child("a", pay, {"cursor": used}),
+            "`price.cents` would change": lambda job: job.child("a", pay.with_input(Price(5))),
+        }
+        for cause, parent in parents.items():
+            self.assertRaisesRegex(AssertionError, cause, testing.run, workflow("t/w")(parent), results={"a": None})
+            with redirect_stdout(io.StringIO()) as log:
+                self.assertEqual(last_turn(parent, {"a": None})["end"], {"value": None})
+            self.assertIn(cause, log.getvalue())
 
     def test_client_refuses_an_instance_that_would_change(self) -> None:
         @workflow("t/pay")

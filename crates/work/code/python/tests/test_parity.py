@@ -13,9 +13,9 @@ RUNTIME = {"type": "https://serverlessworkflow.io/spec/1.0.0/errors/runtime", "s
 class ParityTest(ProcessTest):
     """Runs the workflow `t/w`, whose function is `w`, and which has only steps with functions."""
 
-    def on_robot(self, source, input=None):
+    def on_robot(self, source, input=None, **start):
         """The end of the job, and the text of its log."""
-        process, pending = self.started(source, input), []
+        process, pending = self.started(source, input, **start), []
         turn = process.advance()
         while "end" not in turn:
             pending += [request["name"] for request in turn["requests"]]
@@ -29,11 +29,14 @@ class ParityTest(ProcessTest):
         return Context().run(lambda: testing.run(runpy.run_path(str(file))["w"], input).output)
 
     def assert_output(self, source, expected):
-        self.assertEqual(self.on_robot(source), ({"value": expected}, ""))
+        self.assertEqual(self.on_robot(source, enforcesRules=True), ({"value": expected}, ""))
         self.assertEqual(self.in_test(source), expected)
 
     def assert_complaint(self, source, expected, problem):
-        """The job ends with `expected` and one warning, and the test fails."""
+        """A new job and the test fail. An older job ends with `expected` and one warning."""
+        end, log = self.on_robot(source, enforcesRules=True)
+        self.assertIn("error", end)
+        self.assertRegex(log, problem)
         end, log = self.on_robot(source)
         self.assertEqual(end, {"value": expected})
         self.assertRegex(log, rf"^warning: {problem}\n$")
@@ -177,6 +180,30 @@ class Chance(ParityTest):
             with self.subTest(call):
                 self.assert_complaint(source, 2, rf"the workflow is not deterministic: it {problem}.*\(main.py:5\)")
 
+    def test_random_value_reaches_no_step_although_its_error_is_caught(self):
+        source = """
+            import uuid
+            @workflow("t/w")
+            def w(job):
+                try:
+                    job.step("a", str, uuid.uuid4().hex)
+                except FinalError:
+                    return "caught"
+        """
+        turn = self.started(source, enforcesRules=True).advance()
+        self.assertEqual(turn["requests"], [])
+        self.assertIn("draws a random value", turn["end"]["error"]["detail"])
+
+    def test_time_in_a_private_record_of_a_library_is_not_reported(self):
+        library = "import dataclasses, time\n@dataclasses.dataclass\nclass Line:\n"
+        library += "    at: float = dataclasses.field(default_factory=time.time)\ndef log(): Line()"
+        source = f"""
+            library = dict(__name__="__main__")
+            exec(compile({library!r}, "/site-packages/library.py", "exec"), library)
+            w = workflow("t/w")(lambda job: library["log"]())
+        """
+        self.assert_output(source, None)
+
     def test_steps_seeds_and_log_lines_are_not_reported(self):
         source = """
             import logging, random, time, uuid
@@ -258,8 +285,8 @@ class Variables(ParityTest):
             with self.subTest(function):
                 self.assert_output(source, [["ada", ["ada"], 1], ["bob", ["ada", "bob"], 2]])
 
-    def test_change_by_a_step_reaches_the_workflow_with_a_warning(self):
-        end, log = self.on_robot("""
+    def test_change_by_a_step_reaches_only_an_older_workflow(self):
+        source = """
             @workflow("t/w")
             def w(job):
                 done, state = [], {"old": 1, "tags": set()}
@@ -269,22 +296,20 @@ class Variables(ParityTest):
                     state[name] = state.pop("old")
                 job.all([job.start.step(name, note, name) for name in "ab"])
                 return [done, sorted(state.pop("tags")), state]
-        """)
-        self.assertEqual(end, {"value": [["a", "b"], ["a", "b"], {"a": 1, "b": 1}]})
-        self.assertRegex(log, r"^warning: a step changes a variable of the workflow.*\(main.py:9\)\n$")
+        """
+        problem = r"a step changes a variable of the workflow.*\(main.py:9\)"
+        self.assert_complaint(source, [["a", "b"], ["a", "b"], {"a": 1, "b": 1}], problem)
 
-    def test_change_of_a_large_variable_gives_a_warning(self):
+    def test_started_function_sees_the_large_list_of_its_start(self):
         source = """
             @workflow("t/w")
             def w(job):
                 rows = list(range(2000))
                 started = job.start.step("a", lambda: rows[0])
-                CHANGE
+                rows.reverse()
                 return started.result()
         """
-        self.assert_output(source.replace("CHANGE", ""), 0)
-        _, log = self.on_robot(source.replace("CHANGE", "rows.reverse()"))
-        self.assertRegex(log, "^warning: a variable with more than 1000 items has changed")
+        self.assert_output(source, 0)
 
 
 class DefaultFactories(ParityTest):
