@@ -53,9 +53,4 @@ async fn project_is_deployed_as_a_whole_and_exceptions_keep_their_data() {
     fleet.fleetctl(&["workflow", "deploy", "shop"]).await;
     let job = fleet.submit("test/order", &json!({}), &[]).await;
     assert_eq!(fleet.output(&job).await, json!([true, "the card has expired", {"code": 54}]));
-
-    let script = "from fleet_workflows import workflow\n@workflow('test/alone')\ndef alone(job):\n    import pip";
-    write(&project.join("alone.py"), script);
-    let validated = fleet.run(&["validate", "shop/alone.py"]).await;
-    assert!(validated.stderr.contains("warning: alone.py is packed without its project"), "{validated:?}");
 }

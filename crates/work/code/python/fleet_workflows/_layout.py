@@ -5,10 +5,21 @@ from pathlib import Path
 from typing import NamedTuple
 
 from ._manifest import Manifest
-from ._metadata import Metadata, read_metadata
-from ._project import Project, read_text, source_folder
+from ._metadata import Metadata, project_metadata, read_metadata
+from ._project import PYPROJECT, REQUIREMENTS, Project, project_in, read_text, source_folder
 from ._requirements import require_locked, requirements
+from ._requirements_file import read_requirements
 from ._uv_lock import Locked, read_uv_lock
+
+
+class Part(NamedTuple):
+    """The folder of a script or a project, with its settings `files` and `exclude`, and the place that has them."""
+
+    folder: Path
+    project: Project | None
+    files: list[str]
+    exclude: list[str]
+    settings: str
 
 
 class Layout(NamedTuple):
@@ -18,6 +29,8 @@ class Layout(NamedTuple):
     project: Project | None
     metadata: Metadata
     manifest: Manifest
+    parts: list[Part]
+    """The script or its project, and then the local projects on which it depends."""
 
 
 def layout_of(main: Path, project: Project | None) -> Layout:
@@ -26,16 +39,23 @@ def layout_of(main: Path, project: Project | None) -> Layout:
         metadata = read_metadata(read_text(main, main.name), main.name)
         locked = _script_libraries(main, metadata)
         folders = [main.parent]
+        own = Part(main.parent, None, metadata.files, metadata.exclude, f"the inline metadata of {main.name}")
     else:
         metadata = project.metadata()
         locked = _project_libraries(project, metadata)
         folders = project.import_paths(main)
+        own = _part_of(project, metadata)
 
     folders += map(source_folder, locked.projects)
-    root = Path(os.path.commonpath([project.folder if project else main.parent, *folders]))
+    members = [_part_of(each, project_metadata(each.document, "uv.lock")) for each in map(project_in, locked.projects)]
+    root = Path(os.path.commonpath([own.folder, *locked.projects, *folders]))
     import_paths = [folder.relative_to(root).as_posix() for folder in dict.fromkeys(folders)]
     manifest = Manifest(import_paths, locked.requirements, metadata.lock is not None, metadata.requires_python)
-    return Layout(main, root, project, metadata, manifest)
+    return Layout(main, root, project, metadata, manifest, [own, *members])
+
+
+def _part_of(project: Project, metadata: Metadata) -> Part:
+    return Part(project.folder, project, metadata.files, metadata.exclude, str(project.folder / PYPROJECT))
 
 
 def is_uv_lock(name: str) -> bool:
@@ -52,6 +72,13 @@ def _script_libraries(main: Path, metadata: Metadata) -> Locked:
 
 
 def _project_libraries(project: Project, metadata: Metadata) -> Locked:
+    if metadata.lock is None and metadata.image is None and project.has_requirements():
+        lines = read_requirements(project.folder / REQUIREMENTS)
+        # With hashes, pip requires a complete list of pins, and refuses anything else.
+        if any("--hash" in line for line in lines):
+            require_locked(metadata._replace(lock=REQUIREMENTS), lines)
+            return Locked(lines, [])
+        return Locked(lines + requirements(metadata, {}), [])
     if metadata.lock is None or not is_uv_lock(metadata.lock):
         return _listed_libraries(project.folder, metadata)
     is_computed = "dependencies" in project.document.get("project", {}).get("dynamic", [])

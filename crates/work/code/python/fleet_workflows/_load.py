@@ -6,6 +6,7 @@ from importlib.machinery import ModuleSpec, SourceFileLoader
 from types import ModuleType
 from typing import Any
 
+from ._binary import original_file
 from ._definitions import Workflow, defined
 from ._errors import UsageError
 from ._hints import Program
@@ -36,12 +37,13 @@ def install(files: dict[str, str], main: str) -> None:
 
 def load(root: str, files: dict[str, str], main: str, installs: bool, is_walled: bool) -> list[Workflow[Any]]:
     """Returns the workflows that `main` defines. If it defines none, returns those that it imports."""
+    contents = dict(original_file(name, text) for name, text in files.items())
     if sys.platform == "win32":
         from ._windows import check_names
 
-        check_names(files)
-    for path, text in files.items():
-        _write(root, path, text)
+        check_names(contents)
+    for path, content in contents.items():
+        _write(root, path, content)
     is_project = Program.is_project = MANIFEST in files
     import_paths, libraries = _provide(files, main, installs, is_walled)
 
@@ -98,13 +100,13 @@ def _make_read_only(root: str) -> None:
                     os.chmod(path, os.stat(path).st_mode & 0o555)
 
 
-def _write(root: str, path: str, text: str) -> None:
+def _write(root: str, path: str, content: bytes) -> None:
     target = os.path.normpath(os.path.join(root, path))
     if not target.startswith(root):
         raise UsageError(f"the file {path} is outside the folder of the main file")
     os.makedirs(os.path.dirname(target), exist_ok=True)
     with open(target, "wb") as file:
-        file.write(text.encode())
+        file.write(content)
 
 
 def _extend_path(modules: list[str], libraries: list[str]) -> None:

@@ -16,12 +16,13 @@ _COMPARISONS |= {"<": operator.lt, ">": operator.gt}
 
 
 class Metadata(NamedTuple):
-    """The settings of a program. `image`, `files` and `lock` are from the table `tool.fleet`."""
+    """The settings of a program. `image`, `files`, `exclude` and `lock` are from the table `tool.fleet`."""
 
     dependencies: list[str]
     requires_python: str | None
     image: str | None
     files: list[str]
+    exclude: list[str]
     lock: str | None
 
 
@@ -40,12 +41,13 @@ def has_inline_metadata(source: str) -> bool:
     return bool(_block(source))
 
 
-def project_metadata(document: dict[str, Any], usual_lock: str | None) -> Metadata:
-    """The metadata in the `document` of a `pyproject.toml`."""
+def project_metadata(document: dict[str, Any], usual_lock: str | None, has_requirements: bool = False) -> Metadata:
+    """The metadata in the `document` of a `pyproject.toml`, which may have a `requirements.txt` beside it."""
     try:
         project = _member(document, "project", dict) or {}
         metadata = _settings(project, _member(document, "tool", dict) or {}, usual_lock)
-        if "dependencies" in (_member(project, "dynamic", list) or []) and not (metadata.lock or metadata.image):
+        is_dynamic = "dependencies" in (_member(project, "dynamic", list) or [])
+        if is_dynamic and not (metadata.lock or metadata.image or has_requirements):
             raise ValueError("its `dependencies` are dynamic; name a `lock` in the table `tool.fleet`")
         return metadata
     except ValueError as error:
@@ -57,7 +59,7 @@ def _settings(top: dict[str, Any], tools: dict[str, Any], usual_lock: str | None
         if name.lower().startswith("fleet"):
             raise ValueError(f"there is no table `tool.{name}`; write `tool.fleet`")
     fleet = _member(tools, "fleet", dict) or {}
-    _refuse_others(fleet, ["image", "files", "lock"])
+    _refuse_others(fleet, ["image", "files", "exclude", "lock"])
 
     lock = _member(fleet, "lock", str) if "lock" in fleet else usual_lock
     if lock is None and "image" not in fleet:
@@ -67,6 +69,7 @@ def _settings(top: dict[str, Any], tools: dict[str, Any], usual_lock: str | None
         _member(top, "requires-python", str),
         _member(fleet, "image", str),
         _member(fleet, "files", list) or [],
+        _member(fleet, "exclude", list) or [],
         lock,
     )
 

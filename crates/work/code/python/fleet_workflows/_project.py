@@ -6,8 +6,10 @@ from typing import Any, NamedTuple
 
 from ._errors import UsageError
 from ._metadata import Metadata, project_metadata
+from ._requirements import OURS, library_name
 
 PYPROJECT = "pyproject.toml"
+REQUIREMENTS = "requirements.txt"
 _FOREIGN_LOCKS = ("poetry.lock", "pdm.lock")
 
 
@@ -17,10 +19,24 @@ class Project(NamedTuple):
     folder: Path
     document: dict[str, Any]
 
+    @property
+    def table(self) -> dict[str, Any]:
+        """Its table `project`."""
+        return _table(self.document, "project")
+
     def metadata(self) -> Metadata:
         """Its settings. Without a `lock` among them, its usual lock file applies."""
         settings = _table(self.document, "tool", "fleet")
-        return project_metadata(self.document, None if settings.keys() & {"lock", "image"} else self._usual_lock())
+        usual_lock = None if settings.keys() & {"lock", "image"} else self._usual_lock()
+        return project_metadata(self.document, usual_lock, self.has_requirements())
+
+    def has_requirements(self) -> bool:
+        return (self.folder / REQUIREMENTS).is_file()
+
+    def has_libraries(self) -> bool:
+        """Whether it declares any, apart from this package."""
+        names = {library_name(str(line)) for line in self.table.get("dependencies", [])}
+        return bool(names - {OURS}) or "dependencies" in self.table.get("dynamic", []) or self.has_requirements()
 
     def _usual_lock(self) -> str | None:
         for name in ("uv.lock", "pylock.toml"):
@@ -58,19 +74,26 @@ class Project(NamedTuple):
         """Whether it has the table `tool.fleet`, which may be empty."""
         return "fleet" in _table(self.document, "tool")
 
-    def distribution(self) -> tuple[str, str] | None:
-        """Its name and version, if it states both."""
-        table = _table(self.document, "project")
-        return (table["name"], table["version"]) if table.keys() >= {"name", "version"} else None
-
 
 def find_project(main: Path) -> Project | None:
-    """The nearest project above `main`. A `pyproject.toml` that only configures other tools is none."""
+    """The nearest project above `main`. A `pyproject.toml` that only configures other tools is none.
+
+    Without one, a `requirements.txt` beside `main` or its packages marks a project.
+    """
     for folder in main.parents:
         document = _document(folder)
         if "project" in document or "fleet" in _table(document, "tool"):
             return Project(folder, document)
+    for folder in main.parents:
+        if (folder / REQUIREMENTS).is_file():
+            return project_in(folder)
+        if folder.name != "src" and not (folder / "__init__.py").is_file():
+            break
     return None
+
+
+def project_in(folder: Path) -> Project:
+    return Project(folder, _document(folder))
 
 
 def source_folder(project: Path) -> Path:
@@ -79,14 +102,20 @@ def source_folder(project: Path) -> Path:
     return sources if sources.is_dir() and not (sources / "__init__.py").is_file() else project
 
 
-def read_text(file: Path, name: str) -> str:
-    """The exact text of `file`. Errors call it `name`."""
+def read_bytes(file: Path, name: str) -> bytes:
+    """The content of `file`. Errors call it `name`."""
     try:
-        return file.read_bytes().decode()
+        return file.read_bytes()
     except OSError as error:
         raise UsageError(f"cannot read {name}: {error.strerror}") from None
+
+
+def read_text(file: Path, name: str) -> str:
+    """Like `read_bytes`, for a file that must be text."""
+    try:
+        return read_bytes(file, name).decode()
     except UnicodeDecodeError:
-        raise UsageError(f"{name} is not UTF-8 text; convert it, or put it into an image") from None
+        raise UsageError(f"{name} is not UTF-8 text; convert it") from None
 
 
 def read_toml(file: Path) -> dict[str, Any]:

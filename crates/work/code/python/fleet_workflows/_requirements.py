@@ -44,12 +44,22 @@ def library_name(line: str) -> str:
     return re.sub(r"[-_.]+", "-", match[0]).lower() if match else ""
 
 
-def _from_pins(text: str, lock: str) -> list[str]:
+def lines_of(text: str) -> list[str]:
+    """The entries of a requirements file, without those that are packed with the program."""
     joined = re.sub(r"\\\r?\n", " ", text)
     lines = [re.sub(r"(^|\s)#.*", "", line).strip() for line in joined.splitlines()]
-    lines = [line for line in lines if line and library_name(line) != OURS and not _PACKED.search(line)]
+    return [line for line in lines if line and library_name(line) != OURS and not _PACKED.search(line)]
+
+
+def is_option(line: str) -> bool:
+    """Whether `line` is an option of pip that means the same on a robot."""
+    return bool(_OPTION.match(line))
+
+
+def _from_pins(text: str, lock: str) -> list[str]:
+    lines = lines_of(text)
     for line in lines:
-        if not _PINNED.match(line) and not _OPTION.match(line):
+        if not _PINNED.match(line) and not is_option(line):
             raise UsageError(f"`{line}` in {lock} is not pinned; write `name==version`")
     return lines
 

@@ -33,7 +33,7 @@ class Packing(ProcessTest):
             "shop/plugins/a.py": "import tax",
             "texts/mail.txt": "ä\r\n",
         }
-        packed = self.pack(needed | {"unused.py": "(", "shop/rates/us.py": "", ".env": "KEY=1"})
+        packed = self.pack(needed | {"unused.py": "(", ".env": "KEY=1"})
         self.assertEqual(packed, {"type": "packed", "main": "main.py", "files": needed, "image": "python:3"})
 
     def test_main_file_with_an_extension_in_capitals_brings_its_imports(self):
@@ -125,6 +125,25 @@ class Libraries(ProcessTest):
         process.load(files(digest))
         self.assertEqual(self.rate(process), {"value": 19})
 
+    def test_requirements_file_of_a_project_pins_its_libraries(self):
+        self.wheel(19)
+        self.wheel(20)
+        project = "[project]\ndependencies = ['tax>=1']"
+        for name, files in {
+            "with-project": {"pyproject.toml": project, "requirements.txt": "tax==19"},
+            "alone": {"requirements.txt": "-r base.txt\n-e .", "base.txt": "tax<20  # no pin"},
+        }.items():
+            (self.folder / name).mkdir()
+            for file, text in (files | {"main.py": WORKFLOW}).items():
+                (self.folder / name / file).write_text(text)
+            process = self.process()
+            process.load(self.process().ask("pack", sdk=SDK, path=f"{name}/main.py")["files"])
+            self.assertEqual(self.rate(process), {"value": 19}, name)
+
+        (self.folder / "alone/base.txt").write_text("-e ../library")
+        error = self.process().ask("pack", sdk=SDK, path="alone/main.py")["error"]
+        self.assertIn("cannot install `-e ../library` in base.txt", error["detail"])
+
     def test_image_installs_nothing_but_checks_the_version(self):
         self.wheel(19)
         loaded = self.process().load({"main.py": script("dependencies = ['absent']")}, installs=False)
@@ -139,23 +158,3 @@ class Versions(unittest.TestCase):
             self.assertTrue(satisfies((3, 11, 7), specifier), specifier)
         for specifier in [">=3.12", "==3.11", "!=3.11.*", "~=3.10.0", ">=3.9,<3.11", "<=3.11"]:
             self.assertFalse(satisfies((3, 11, 7), specifier), specifier)
-
-
-class IgnoredProject(ProcessTest):
-    def log_of_packing(self, source):
-        (self.folder / "a.py").write_text(source)
-        process = self.process()
-        self.assertEqual(process.ask("pack", sdk=SDK, path="a.py")["files"], {"a.py": source})
-        return "".join(text for _, _, text in process.logs)
-
-    def test_libraries_that_are_left_out_give_a_warning(self):
-        source = "import pip\ndef later(): import tax"
-        self.assertEqual(self.log_of_packing(source), "")
-
-        (self.folder / "pyproject.toml").write_text("[project]\ndependencies = ['pip', 'tax']")
-        self.assertRegex(self.log_of_packing(source), r"^warning: a.py .* lack `pip`, `tax` .* add `\[tool.fleet\]`")
-        self.assertEqual(self.log_of_packing("import json"), "")
-        self.assertEqual(self.log_of_packing("# /// script\n# ///\n" + source), "")
-
-        (self.folder / "pyproject.toml").write_text("[project")
-        self.assertRegex(self.log_of_packing(source), "^warning: .*pyproject.toml is invalid")

@@ -109,12 +109,8 @@ class Projects(ProcessTest):
         self.assertEqual(self.end(packed), {"value": [19, "0.1.0", 19, 19]})
         self.assertEqual(sorted(file.stem for file in self.folder.glob(".cache/fleet-*/*/*.py")), ["rates", "tax"])
 
-    def test_warning_tells_how_to_use_an_ignored_lock(self):
+    def test_file_that_imports_a_library_gets_the_lock(self):
         self.write("shop/alone.py", "def later():\n    import tax")
-        process = self.process()
-        process.ask("pack", sdk=SDK, path="shop/alone.py")
-        self.assertRegex(str(process.logs), r"lock file, add `\[tool.fleet\]` .* `fleetctl workflow deploy`")
-        self.write("shop/pyproject.toml", "\n[tool.fleet]\n", "a")
         self.assertIn("tax==19", self.pins("alone.py"))
 
     def test_project_with_pydantic_runs_as_it_is(self):
@@ -145,12 +141,16 @@ class Projects(ProcessTest):
         self.assertEqual(self.pins(), locked)
         self.write("shop/pyproject.toml", "[tool.fleet]\nlock = 'pins.txt'", "a")
         self.assertEqual(self.pins(), locked)
+        self.assertNotIn("pins.txt", self.pack()["files"])
 
     def test_members_of_a_workspace_are_packed(self):
         self.uv("init", "--package", "--vcs", "none", "apps/mail")
         self.uv("add", "--no-sync", "--package", "mail", "shop")
         self.write("shop/apps/mail/src/mail/send.py", "import shop.pricing")
-        self.assertIn("src/shop/pricing.py", self.pack("apps/mail/src/mail/send.py")["files"])
+        self.write("shop/src/shop/rates.csv", "")
+        files = self.pack("apps/mail/src/mail/send.py")["files"]
+        self.assertLessEqual({"src/shop/pricing.py", "src/shop/rates.csv"}, files.keys())
+        self.assertNotIn("apps/mail/src/mail/send.py", self.pack()["files"])
         self.assertEqual(self.pins("apps/mail/src/mail/send.py"), self.pins())
 
     def test_outdated_and_unreadable_locks_are_refused(self):
@@ -170,7 +170,7 @@ class Projects(ProcessTest):
             self.assertIn("tax==19", self.pins("jobs/a.py"))
 
     def test_file_that_loads_alone_is_packed_as_in_earlier_releases(self):
-        source = GENERIC + "import subprocess, pip, sibling\ndef later(): import tax"
+        source = GENERIC + "import subprocess, sibling"
         self.write("shop/src/shop/a.py", source)
         self.write("shop/src/shop/sibling.py", "")
         (self.folder / "shop/uv.lock").rename(self.folder / "shop/poetry.lock")
