@@ -66,7 +66,7 @@ def _script_libraries(main: Path, metadata: Metadata) -> Locked:
     if metadata.lock is None or not is_uv_lock(metadata.lock):
         return _listed_libraries(main.parent, metadata)
     file = Path(os.path.normpath(main.parent / metadata.lock))
-    locked = read_uv_lock(file, file.parent, None)
+    locked = read_uv_lock(file, file.parent)
     require_locked(metadata, locked.requirements)
     return locked
 
@@ -81,8 +81,7 @@ def _project_libraries(project: Project, metadata: Metadata) -> Locked:
         return Locked(lines + requirements(metadata, {}), [])
     if metadata.lock is None or not is_uv_lock(metadata.lock):
         return _listed_libraries(project.folder, metadata)
-    is_computed = "dependencies" in project.document.get("project", {}).get("dynamic", [])
-    return read_uv_lock(project.folder / metadata.lock, project.folder, None if is_computed else metadata.dependencies)
+    return read_uv_lock(project.folder / metadata.lock, project.folder)
 
 
 def _listed_libraries(folder: Path, metadata: Metadata) -> Locked:

@@ -24,6 +24,11 @@ class Project(NamedTuple):
         """Its table `project`."""
         return _table(self.document, "project")
 
+    @property
+    def uv(self) -> dict[str, Any]:
+        """Its table `tool.uv`."""
+        return _table(self.document, "tool", "uv")
+
     def metadata(self) -> Metadata:
         """Its settings. Without a `lock` among them, its usual lock file applies."""
         settings = _table(self.document, "tool", "fleet")
@@ -49,17 +54,20 @@ class Project(NamedTuple):
                     f"and name that as `lock` in the table `tool.fleet` of {PYPROJECT}"
                 )
         for level, folder in enumerate(self.folder.parents, 1):
-            if (folder / "uv.lock").is_file() and self._is_member_of(folder):
+            if (folder / "uv.lock").is_file() and self in project_in(folder).members():
                 return "../" * level + "uv.lock"
         return None
 
-    def _is_member_of(self, folder: Path) -> bool:
-        workspace = _table(_document(folder), "tool", "uv", "workspace")
+    def members(self) -> "list[Project]":
+        """The projects of the uv workspace whose root this is, with itself."""
+        workspace = _table(self.uv, "workspace")
 
-        def is_in(key: str) -> bool:
-            return any(self.folder in folder.glob(pattern) for pattern in workspace.get(key, []) if pattern != ".")
+        def named(key: str) -> set[Path]:
+            patterns = [pattern for pattern in workspace.get(key, []) if Path(pattern).parts]
+            return {folder.resolve() for pattern in patterns for folder in self.folder.glob(pattern)}
 
-        return is_in("members") and not is_in("exclude")
+        projects = map(project_in, sorted({self.folder} | (named("members") - named("exclude"))))
+        return [project for project in projects if project.table]
 
     def import_paths(self, main: Path) -> list[Path]:
         """The folders with modules. The first is that of the outermost package around `main`, or of `main` itself."""

@@ -4,20 +4,18 @@ The file is a graph of packages, whose edges have markers. A package is needed i
 project to it. Robots may differ from this machine, so their pip evaluates the markers.
 """
 
-import re
 from pathlib import Path
 from typing import Any, NamedTuple
 from urllib.parse import parse_qs, urlsplit
 
 from ._errors import UsageError
 from ._project import read_toml
-from ._requirements import OURS, library_name
+from ._requirements import OURS
+from ._uv_inputs import require_current
 
 _Package = dict[str, Any]
 # Alternatives, each with the markers that must all hold.
 _Condition = set[frozenset[str]]
-
-_REQUIREMENT = re.compile(r"\s*[\w.-]*\s*(?:\[(?P<extras>[^]]*)\])?(?P<versions>[^;@]*)")
 
 
 class Locked(NamedTuple):
@@ -27,24 +25,24 @@ class Locked(NamedTuple):
     projects: list[Path]
 
 
-def read_uv_lock(file: Path, project: Path, dependencies: list[str] | None) -> Locked:
-    """What the project in the folder `project` needs. The lock must have been made for its `dependencies`, if given."""
+def read_uv_lock(file: Path, project: Path) -> Locked:
+    """What the project in the folder `project` needs."""
     document = read_toml(file)
     if document.get("version") != 1:
         raise UsageError("uv.lock does not have version 1; name the output of `uv export` as `lock` in `tool.fleet`")
     try:
-        return _read(document["package"], file.parent, project, dependencies)
+        return _read(document, file.parent.resolve(), project)
     except KeyError as error:
         raise UsageError(f"uv.lock is invalid: it lacks {error}; run `uv lock`") from None
 
 
-def _read(packages: list[_Package], base: Path, project: Path, dependencies: list[str] | None) -> Locked:
+def _read(document: dict[str, Any], base: Path, project: Path) -> Locked:
+    packages = document["package"]
     folders = [_local_folder(package, base) for package in packages]
     if project not in folders:
         raise UsageError("uv.lock lacks this project; run `uv lock`")
     root = folders.index(project)
-    if dependencies is not None:
-        _require_current(packages[root], dependencies)
+    require_current(document, base, {folder: packages[index] for index, folder in enumerate(folders) if folder})
 
     locked = Locked([], [])
     for index, condition in sorted(_conditions(packages, root).items()):
@@ -59,33 +57,6 @@ def _local_folder(package: _Package, base: Path) -> Path | None:
     source = package["source"]
     path = source.get("editable") or source.get("virtual") or source.get("directory")
     return (base / path).resolve() if path else None
-
-
-def _require_current(project: _Package, dependencies: list[str]) -> None:
-    """Compares names, extras and plain version numbers. uv rewrites markers and other versions."""
-    entries = project.get("metadata", {}).get("requires-dist", [])
-    entries = [entry for entry in entries if "extra ==" not in entry.get("marker", "")]
-    for line in dependencies:
-        if not any(_was_locked_as(line, entry) for entry in entries):
-            raise UsageError(f"uv.lock was not made for the dependency `{line}`; run `uv lock`")
-    for name in sorted({entry["name"] for entry in entries} - set(map(library_name, dependencies))):
-        raise UsageError(f"uv.lock still has the dependency `{name}`; run `uv lock`")
-
-
-def _was_locked_as(line: str, entry: dict[str, Any]) -> bool:
-    parts = _REQUIREMENT.match(line)
-    if parts is None or library_name(line) != entry["name"]:
-        return False
-    extras = set(map(library_name, (parts["extras"] or "").split(","))) - {""}
-    has_own_source = entry.keys() & {"editable", "virtual", "directory", "path", "git", "url"}
-    has_same_versions = _plain_clauses(parts["versions"]) <= _plain_clauses(entry.get("specifier", ""))
-    return extras == set(entry.get("extras", [])) and bool(has_own_source or has_same_versions)
-
-
-def _plain_clauses(specifier: str) -> set[str]:
-    clauses = re.sub(r"[\s()]", "", specifier).split(",")
-    plain = (clause for clause in clauses if re.fullmatch(r"[<>=!~]+[\d.*]+", clause))
-    return {re.sub(r"(\.0+)+$|(?<!\d)0+(?=\d)", "", clause) for clause in plain}
 
 
 def _conditions(packages: list[_Package], root: int) -> dict[int, _Condition]:

@@ -5,7 +5,10 @@ import json
 import os
 import subprocess
 import sys
+import threading
 import zipfile
+from functools import partial
+from http.server import HTTPServer, SimpleHTTPRequestHandler
 from importlib.metadata import distributions
 from pathlib import Path
 
@@ -38,6 +41,32 @@ class Box(Generic[T]):
 def w(job, box: Box[tuple]):
     return type(box.item).__name__
 """
+INPUTS = """
+[project]
+name = 'shop'
+version = '1'
+requires-python = '>=3.11'
+dependencies = ["tax == v20.0-RC.1", "console; platform_system == 'Windows'", "rates; python_version < '3.13'",
+    "mail", "fees>=1"]
+optional-dependencies.Fast_Path = ['rates']
+[dependency-groups]
+lint = ['linter']
+dev = [{include-group = 'lint'}]
+[tool.uv]
+constraint-dependencies = ['colors<5']
+override-dependencies = ['console==1']
+exclude-dependencies = ['unused']
+prerelease = 'allow'
+environments = ["os_name == 'posix'", "os_name == 'nt'"]
+dependency-metadata = [{name = 'rates', version = '1', requires-dist = ["colors >= 1.0; python_version > '3.11'"]}]
+workspace.members = ['apps/mail']
+sources = {mail.workspace = true, fees.path = '../one'}
+"""
+
+
+class QuietFiles(SimpleHTTPRequestHandler):
+    def log_message(self, *arguments):
+        pass
 
 
 class Projects(ProcessTest):
@@ -77,9 +106,11 @@ class Projects(ProcessTest):
         link = f"{path.as_uri()}#sha256={hashlib.sha256(path.read_bytes()).hexdigest()}"
         self.write(f"index/{name}/index.html", f'<a href="{link}">{path.name}</a>', "a")
 
-    def uv(self, *arguments):
+    def uv(self, *arguments, check=True, network="--offline"):
         environment = {"HOME": str(self.folder), "UV_DEFAULT_INDEX": self.index, "UV_PYTHON": sys.executable}
-        subprocess.run([UV, "--offline", "--quiet", *arguments], cwd=self.folder / "shop", env=environment, check=True)
+        environment["PATH"] = os.environ["PATH"]
+        command = [UV, network, "--quiet", *arguments]
+        return subprocess.run(command, cwd=self.folder / "shop", env=environment, check=check, capture_output=not check)
 
     def pack(self, main=MAIN):
         return self.process().ask("pack", sdk=SDK, path=f"shop/{main}")
@@ -160,6 +191,68 @@ class Projects(ProcessTest):
             self.assertRegex(self.pack()["error"]["detail"], "dependency `tax.*; run `uv lock`")
         (self.folder / "shop/uv.lock").rename(self.folder / "shop/poetry.lock")
         self.assertIn("cannot read poetry.lock", self.pack()["error"]["detail"])
+
+    def test_lock_is_outdated_exactly_if_uv_says_so(self):
+        self.publish("tax", "20rc1")
+        self.publish("tax", "20rc2")
+        for name in ("mail", "other"):
+            self.write(f"shop/apps/{name}/pyproject.toml", f"[project]\nname = '{name}'\nversion = '1'\n")
+        self.write("shop/apps/mail/pyproject.toml", "dependencies = ['rates>=1']", "a")
+        for folder in ("one", "two"):
+            self.write(f"{folder}/pyproject.toml", "[project]\nname = 'fees'\nversion = '1'\ndependencies = ['rates']")
+        self.write("shop/pyproject.toml", INPUTS)
+        self.uv("lock")
+
+        for file, old, new in [
+            ("", "", ""),
+            ("", "v20.0-RC.1", "20rc1"),
+            ("", "platform_system == 'Windows'", "sys_platform == 'win32'"),
+            ("", "v20.0-RC.1", "20rc2"),
+            ("", "'Windows'", "'Linux'"),
+            ("", "< '3.13'", "< '3.12'"),
+            ("", "colors<5", "colors<4"),
+            ("", "console==1", "console>=1"),
+            ("", "'unused'", "'colors'"),
+            ("", "../one", "../two"),
+            ("", "['linter']", "['linter>=1']"),
+            ("", "Fast_Path = ['rates']", "Fast_Path = ['colors']"),
+            ("", ">=3.11", ">=3.11,<3.14"),
+            ("", "'allow'", "'explicit'"),
+            ("", "apps/mail", "apps/*"),
+            ("apps/mail/", "rates>=1", "rates>=0"),
+        ]:
+            with self.subTest(new):
+                path = self.folder / f"shop/{file}pyproject.toml"
+                text = path.read_text()
+                self.assertIn(old, text)
+                path.write_text(text.replace(old, new))
+                is_outdated = self.uv("lock", "--check", check=False).returncode != 0
+                detail = self.pack().get("error", {}).get("detail", "")
+                path.write_text(text)
+                self.assertRegex(detail, "^uv.lock was not made for .*; run `uv lock`" if is_outdated else "^$")
+
+    def test_lock_is_outdated_after_a_change_of_an_address(self):
+        server = self.enterContext(HTTPServer(("127.0.0.1", 0), partial(QuietFiles, directory=self.folder)))
+        threading.Thread(target=server.serve_forever).start()
+        self.addCleanup(server.shutdown)
+        self.publish("rates", 2)
+        repository = self.folder / "fees"
+        self.write("fees/pyproject.toml", "[project]\nname = 'fees'\nversion = '1'\n")
+        identity = ["-c", "user.name=a", "-c", "user.email=a@example.com"]
+        for command in (["init", "-q"], ["add", "."], [*identity, "commit", "-qma"], ["tag", "v1"]):
+            subprocess.run(["git", *command], cwd=repository, check=True)
+
+        wheel = f"http://127.0.0.1:{server.server_port}/rates-1-py3-none-any.whl"
+        git = repository.as_uri()
+        sources = f"[tool.uv.sources]\nrates = {{url = '{wheel}'}}\nfees = {{git = '{git}', tag = 'v1'}}"
+        for rest in (f"['rates>=1', 'fees']\n{sources}", f"['rates @ {wheel}', 'fees @ git+{git}@v1']"):
+            project = f"[project]\nname = 'shop'\nversion = '1'\ndependencies = {rest}"
+            self.write("shop/pyproject.toml", project)
+            self.uv("lock", network="--no-offline")
+            self.assertIn(f"rates @ {wheel}", self.pins())
+            for old, new, name in [("rates-1", "rates-2", "rates"), ("v1", "v2", "fees")]:
+                self.write("shop/pyproject.toml", project.replace(old, new))
+                self.assertIn(f"not made for the dependency `{name}`", self.pack().get("error", {}).get("detail", ""))
 
     def test_script_uses_its_project_only_if_it_needs_it(self):
         for source in ("import json", "# /// script\n# ///\nimport tax"):
