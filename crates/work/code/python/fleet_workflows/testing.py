@@ -21,6 +21,7 @@ from pathlib import Path
 from queue import SimpleQueue
 from typing import Any, NoReturn
 
+from ._checkout import as_packed
 from ._definitions import Workflow
 from ._environment import watching_environment
 from ._errors import CANCELLED, JOB_CANCELLED, StepError
@@ -89,6 +90,7 @@ def run(
     """Runs `workflow`. `results` has a value or an exception for steps, by name. Functions without one really run.
 
     Raises `WorkflowFailed` if the workflow fails, and `AssertionError` if it breaks a rule or `results` do not fit.
+    As on a robot, the working directory is the program's folder, which is read-only and has only the packed files.
 
     `cancel_at` cancels the job when it requests this step. After its cleanup, it fails with the title `Job cancelled`.
     If a site would end the job as `failed`, the title is `Cleanup not finished`.
@@ -103,12 +105,14 @@ def run(
     folder = _temporary_folder() if folder is None else Path(os.path.abspath(folder))
     start["folder"] = str(folder)
     declared = workflow._entry.get("secrets", [])
-    robot = _Robot(workflow, start, results or {}, {k: v for k, v in (secrets or {}).items() if k in declared})
-    end = robot.execute(cancel_at)
+    with as_packed(workflow._function.file, folder):
+        robot = _Robot(workflow, start, results or {}, {k: v for k, v in (secrets or {}).items() if k in declared})
+        end = robot.execute(cancel_at)
     if unused := [name for name in results or {} if name not in robot.requests]:
         failure = "; the workflow failed with {title}: {detail}".format_map(end["error"]) if "error" in end else ""
         raise AssertionError(f"`results` has `{unused[0]}`, but the workflow has no step of this name{failure}")
-    _require_same_replay(workflow, start, robot, end)
+    with as_packed(workflow._function.file, folder):
+        _require_same_replay(workflow, start, robot, end)
     if problem := robot.cleanup_problem(end):
         raise WorkflowFailed({"title": "Cleanup not finished", "detail": problem}, robot.requests, folder)
     if "error" in end:
