@@ -73,6 +73,8 @@ pub struct Semantics {
     /// A value is encoded for its place, and evaluation and commands are strict by default. Otherwise a value is pasted, and jq
     /// and `sh` go on after a mistake.
     pub checked_values: bool,
+    /// Code that breaks a rule for workflow functions fails its job. Otherwise the job only logs a warning.
+    pub enforced_rules_of_code: bool,
 }
 
 impl Semantics {
@@ -107,6 +109,7 @@ impl Semantics {
             encrypted_credentials: version >= 11,
             walls: version >= 11,
             checked_values: version >= 11,
+            enforced_rules_of_code: version >= 11,
         }
     }
 }

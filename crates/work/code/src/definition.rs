@@ -29,21 +29,23 @@ pub struct Description {
     settings: Option<Map<String, Value>>,
 }
 
-/// The definition of the workflow `described` in the files of `call`.
+/// The definition of the workflow `described` in the files of `call`. The `unimported` ones add nothing to its needs.
 ///
 /// # Errors
 /// If its name has no namespace.
-pub fn definition(call: &CodeCall, described: Description) -> Result<Value, String> {
+pub fn definition(call: &CodeCall, unimported: &BTreeSet<String>, described: Description) -> Result<Value, String> {
     let Description { name, version, title, summary, input, secrets, tools, children, timeout, schedule, settings } =
         described;
     let (namespace, name) = name.split_once('/').ok_or(format!("the name `{name}` is not NAMESPACE/NAME"))?;
+    let mut program = call.clone();
+    program.files.retain(|path, _| !unimported.contains(path));
     let tools: BTreeSet<String> =
-        tools.into_iter().flatten().chain(named_servers(call)).chain(named_state(call, settings.as_ref())).collect();
+        tools.into_iter().flatten().chain(named_servers(&program)).chain(named_state(&program, settings.as_ref())).collect();
     let with = without_nulls(json!({
         "language": call.language.as_str(),
         "main": call.main,
         "tools": (!tools.is_empty()).then_some(tools),
-        "children": children.or_else(|| has_children(call).then(|| vec![ANY_CHILD.to_owned()])),
+        "children": children.or_else(|| has_children(&program).then(|| vec![ANY_CHILD.to_owned()])),
         "image": call.image,
         "project": call.files.contains_key(PROJECT_FILE).then_some(true),
         "files": call.files,
@@ -121,7 +123,7 @@ mod tests {
             let files = ["a.py", file].map(|name| (name.to_owned(), "{}".to_owned())).into();
             let call = CodeCall { main: "a.py".to_owned(), files, ..CodeCall::default() };
             let described = json!({ "name": "shop/order", "version": "1.0.0" });
-            let definition = definition(&call, serde_json::from_value(described).unwrap()).unwrap();
+            let definition = definition(&call, &BTreeSet::new(), serde_json::from_value(described).unwrap()).unwrap();
             let parsed = fleet_workflow::parse(definition.to_string().as_bytes()).unwrap();
             assert_eq!(parsed.workflow.interpreter, interpreter);
         }
@@ -136,7 +138,7 @@ mod tests {
             "name": "shop/order", "version": "1.0.0", "secrets": ["erp"], "tools": ["sql"], "timeout": 5000,
             "settings": { "tools": ["billing"] },
         });
-        let definition = definition(&call, serde_json::from_value(described).unwrap()).unwrap();
+        let definition = definition(&call, &BTreeSet::new(), serde_json::from_value(described).unwrap()).unwrap();
         let parsed = fleet_workflow::parse(definition.to_string().as_bytes()).unwrap();
         assert_eq!(parsed.notes, []);
         let needs = ["program:python", "secret:erp", "shell", "tool:billing", "tool:pdf", "tool:sql"];

@@ -68,6 +68,8 @@ pub enum ToProcess<'a> {
         input: &'a Val,
         /// Its folder, if it has one.
         folder: Option<&'a std::path::Path>,
+        /// Whether a broken rule for workflow functions fails the job. Otherwise it is only logged.
+        enforces_rules: bool,
     },
     /// Runs a turn.
     Advance {
@@ -217,6 +219,9 @@ pub struct Packed {
     pub files: BTreeMap<String, String>,
     /// The container image that the program asks for.
     pub image: Option<String>,
+    /// The files that the program neither imports nor names, such as other workflows of its project.
+    #[serde(default)]
+    pub unimported: std::collections::BTreeSet<String>,
 }
 
 /// An output stream.

@@ -94,6 +94,8 @@ pub(crate) enum Feature {
     Values,
     /// `extraBody` of an agent, and `reportErrors` of its tools.
     AgentOptions,
+    /// Files of code that are not text.
+    BinaryFiles,
 }
 
 impl Feature {
@@ -128,7 +130,7 @@ impl Feature {
             | Self::Collect
             | Self::Platforms
             | Self::ExactJqFunctions => 10,
-            Self::Repetition | Self::Folders | Self::NamedHosts | Self::Values | Self::AgentOptions => 11,
+            Self::Repetition | Self::Folders | Self::NamedHosts | Self::Values | Self::AgentOptions | Self::BinaryFiles => 11,
         }
     }
 }

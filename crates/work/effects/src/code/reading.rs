@@ -28,9 +28,9 @@ pub(crate) async fn read_definitions(
 ) -> Result<CodeDefinitions, ErrorObject> {
     let sdk = Package::of(language);
     let (packed, warnings) = ask(processes, language, None, &ToProcess::Pack { sdk, path }).await?;
-    let call = match packed {
-        FromProcess::Packed(Packed { main, files, image }) => {
-            CodeCall { language, main, files, image, ..CodeCall::default() }
+    let (call, unimported) = match packed {
+        FromProcess::Packed(Packed { main, files, image, unimported }) => {
+            (CodeCall { language, main, files, image, ..CodeCall::default() }, unimported)
         }
         other => return Err(unexpected(other)),
     };
@@ -42,7 +42,7 @@ pub(crate) async fn read_definitions(
         FromProcess::Loaded { workflows } => workflows,
         other => return Err(unexpected(other)),
     };
-    let definitions = workflows.into_iter().map(|described| definition(&call, described));
+    let definitions = workflows.into_iter().map(|described| definition(&call, &unimported, described));
     definitions
         .collect::<Result<_, _>>()
         .map(|definitions| CodeDefinitions { definitions, warnings })

@@ -15,6 +15,9 @@ use crate::dsl::tools::{STANDARD_SERVERS, ToolServer};
 use crate::dsl::value::{boolean, entries, list, text, word};
 use crate::source;
 
+/// The folder in which a program has the Base64 of its files that are not text.
+const BINARY_FOLDER: &str = ".fleet-binary/";
+
 /// Stands for all workflows in [`CodeCall::children`]. Callers with a scope of namespaces may not use it.
 pub const ANY_CHILD: &str = "*";
 
@@ -83,6 +86,9 @@ pub(super) fn read(place: &Place<'_>, reader: &mut Reader) -> Option<CodeCall> {
     }
     fields.finish(what, reader);
     let (main, files): (String, BTreeMap<String, String>) = (main?, files?.into_iter().collect());
+    if files.keys().any(|path| path.starts_with(BINARY_FOLDER)) {
+        reader.requires_interpreter(Feature::BinaryFiles);
+    }
     if !files.contains_key(&main) {
         reader.problem(place, format!("`files` must have the main file, `{main}`"));
     }

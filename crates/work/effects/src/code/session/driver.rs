@@ -277,6 +277,7 @@ impl Driver {
                 version: &start.version,
                 input: &start.input,
                 folder: context.workplace.as_ref().map(|workplace| workplace.folder.as_path()),
+                enforces_rules: Semantics::of(context.interpreter).enforced_rules_of_code,
             };
             self.send(&message).await?;
         }
