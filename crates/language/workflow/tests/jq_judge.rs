@@ -1,6 +1,6 @@
 //! The real jq judges Fleet's expressions. Where jq 1.6 and jq 1.8 agree, Fleet has the same result, or validation
 //! reports the expression. There are two exceptions: an expression may reach a limit, which is an error, and Fleet keeps
-//! the extensions of its earlier releases.
+//! the extensions of its earlier releases. Strict evaluation gives the same result, or an error.
 //!
 //! `jq` in the path is the older program, and `FLEET_NEWER_JQ` the newer one. `FLEET_JQ_TESTS_DIR` is the folder `tests` of
 //! jq's sources.
@@ -11,7 +11,7 @@ mod real_jq;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use fleet_workflow::expr::{Program, Val, begin_event};
+use fleet_workflow::expr::{Names, Program, Val, ValueRules, begin_event};
 use fleet_workflow::machine::on_big_stack;
 use serde_json::{Value, json};
 
@@ -45,8 +45,12 @@ enum Finding {
 
 /// All outputs as an array, or the message of an error. `None` if the expression is refused.
 fn outputs(case: &Case) -> Option<Result<Value, String>> {
+    outputs_with(case, ValueRules::Encoded)
+}
+
+fn outputs_with(case: &Case, rules: ValueRules) -> Option<Result<Value, String>> {
     let input: Value = serde_json::from_str(&case.input).expect(&case.input);
-    let program = Program::compile(&format!("[{}\n]", case.program), &[]).ok()?;
+    let program = Program::compile(&format!("[{}\n]", case.program), Names { rules, ..Names::from(&[]) }).ok()?;
 
     begin_event();
     Some(program.evaluate(&Val::from(input), &|_| Val::Null, 0).map(|outputs| outputs.to_json()))
@@ -95,6 +99,7 @@ fn judge(cases: &[Case], cases_per_process: usize) -> usize {
     });
 
     let mut findings = Vec::new();
+    let mut strict_values = 0;
     for (case, expected) in agreed {
         let finding = finding(case, &expected);
         if finding != Finding::Same {
@@ -103,11 +108,17 @@ fn judge(cases: &[Case], cases_per_process: usize) -> usize {
             println!("{finding:?}: {}\n  input {}\n  jq    {expected}\n  Fleet {found}", case.program, case.input);
         }
         findings.push(finding);
+        if let (Finding::Same, Some(Ok(strict))) = (finding, outputs_with(case, ValueRules::Strict)) {
+            assert!(is_same(&strict, &expected), "strictly, {} on {} gives {strict}", case.program, case.input);
+            strict_values += 1;
+        }
     }
 
     let mut counts = BTreeMap::new();
     findings.iter().for_each(|finding| *counts.entry(*finding).or_insert(0) += 1);
     println!("{} cases, jq agrees on {}: {counts:?}", cases.len(), findings.len());
+    println!("strict evaluation gives jq's value for {strict_values}, and an error for the others");
+    assert!(strict_values > 0, "strict evaluation refuses everything");
     assert_eq!(counts.get(&Finding::Different), None, "results differ from jq without a report");
     counts.get(&Finding::Same).copied().unwrap_or(0)
 }

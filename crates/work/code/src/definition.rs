@@ -39,8 +39,12 @@ pub fn definition(call: &CodeCall, unimported: &BTreeSet<String>, described: Des
     let (namespace, name) = name.split_once('/').ok_or(format!("the name `{name}` is not NAMESPACE/NAME"))?;
     let mut program = call.clone();
     program.files.retain(|path, _| !unimported.contains(path));
-    let tools: BTreeSet<String> =
-        tools.into_iter().flatten().chain(named_servers(&program)).chain(named_state(&program, settings.as_ref())).collect();
+    let tools: BTreeSet<String> = tools
+        .into_iter()
+        .flatten()
+        .chain(named_servers(&program))
+        .chain(named_state(&program, settings.as_ref()))
+        .collect();
     let with = without_nulls(json!({
         "language": call.language.as_str(),
         "main": call.main,

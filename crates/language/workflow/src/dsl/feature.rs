@@ -130,7 +130,12 @@ impl Feature {
             | Self::Collect
             | Self::Platforms
             | Self::ExactJqFunctions => 10,
-            Self::Repetition | Self::Folders | Self::NamedHosts | Self::Values | Self::AgentOptions | Self::BinaryFiles => 11,
+            Self::Repetition
+            | Self::Folders
+            | Self::NamedHosts
+            | Self::Values
+            | Self::AgentOptions
+            | Self::BinaryFiles => 11,
         }
     }
 }

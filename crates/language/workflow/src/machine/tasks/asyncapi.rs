@@ -329,15 +329,15 @@ impl Machine {
             if message.depth() > VALUE_DEPTH_MAX {
                 return Err(fault::runtime(format!("a message is nested deeper than {VALUE_DEPTH_MAX} levels")));
             }
-            let is_match = match receive.filter.as_ref().map_or(Ok(true), |filter| self.is_met_for(id, filter, &message))
-            {
-                Ok(is_match) => is_match,
-                Err(error) if self.is_strict() => return Err(error),
-                Err(_) => {
-                    self.report(id, |report| *report.filter_failures.get_or_insert(0) += 1);
-                    false
-                }
-            };
+            let is_match =
+                match receive.filter.as_ref().map_or(Ok(true), |filter| self.is_met_for(id, filter, &message)) {
+                    Ok(is_match) => is_match,
+                    Err(error) if self.is_strict() => return Err(error),
+                    Err(_) => {
+                        self.report(id, |report| *report.filter_failures.get_or_insert(0) += 1);
+                        false
+                    }
+                };
             if is_match {
                 has_any = true;
                 self.listening_mut(id)?.items.push(message);

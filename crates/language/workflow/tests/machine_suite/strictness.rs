@@ -1,0 +1,175 @@
+//! Strict evaluation: a job with a mistake fails, and its error says what to write.
+
+use std::sync::Arc;
+
+use fleet_workflow::machine::{CompiledWorkflow, INTERPRETER_VERSION};
+use serde_json::{Value, json};
+
+use super::driver::{run, web, workflow};
+
+/// Who has written a workflow.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Author {
+    Strict,
+    /// With `strict: false`.
+    Lenient,
+    /// For release 0.5.0, which has deployed it.
+    Earlier,
+}
+
+pub(super) fn compiled(tasks: &str, author: Author) -> Arc<CompiledWorkflow> {
+    let parsed = fleet_workflow::validate::parse_without_advice(workflow(tasks).as_bytes());
+    let mut workflow = parsed.unwrap_or_else(|problems| panic!("{problems:?}\n{tasks}")).workflow;
+    workflow.pin(INTERPRETER_VERSION);
+    workflow.document.fleet.is_lenient = author == Author::Lenient;
+    workflow.is_earlier = author == Author::Earlier;
+    Arc::new(CompiledWorkflow::compile(Arc::new(workflow)).expect("it compiles"))
+}
+
+/// The message with which `validate` refuses `tasks`.
+pub(super) fn refusal(tasks: &str) -> String {
+    fleet_workflow::parse(workflow(tasks).as_bytes()).expect_err(tasks).remove(0).message
+}
+
+fn result(tasks: &str, input: &Value, author: Author) -> Result<Value, String> {
+    run(&compiled(tasks, author), input, web).result().map_err(|error| error.detail.expect("it says why"))
+}
+
+fn value_of(expression: &str, input: &Value, author: Author) -> Result<Value, String> {
+    result(&format!("- only: {{set: {}}}", Value::from(format!("${{ {expression} }}"))), input, author)
+}
+
+#[test]
+fn mistake_fails_where_jq_goes_on() {
+    let input = json!({"net": 100, "vat": 19, "price": "20", "none": null, "items": [{"price": 1}, {"Price": 2}]});
+    for (expression, in_jq, parts) in [
+        (".net + .tax", json!(100), &["a number and null", "`.tax` is missing", "`net`, `vat`", "`(.tax // 0)`"][..]),
+        ("(.net // 0) + .tax + (.fee // 0)", json!(100), &["`.tax` is missing"]),
+        (".net + .none", json!(100), &["`.none` is null"]),
+        ("[.items[].price] | add", json!(1), &["`.price` is missing", "has `Price`"]),
+        ("[.items[1].price] | add", json!(null), &["`.price` is missing"]),
+        (".price * 3", json!("202020"), &["a string and a number", "`tonumber`"]),
+        (".price > 1000", json!(true), &["compares a string with a number", "`tonumber`"]),
+        (".nte < 1000", json!(true), &["did you mean `.net`?"]),
+        ("(.total += 1).total", json!(1), &["`.total` is missing"]),
+        (r#""Dear \(.name)""#, json!("Dear null"), &["puts null into a text", r#"`(.name // "")`"#]),
+        (r#""Dear " + .name"#, json!("Dear "), &["`.name` is missing"]),
+        (".name | tostring", json!("null"), &["puts null into a text"]),
+        (r#"["orders", .id] | join("/")"#, json!("orders/"), &["`.id` is missing"]),
+        (".items[] | length", json!(1), &["several results", "`first( … )`"]),
+        (".order == .id", json!(true), &["compares two missing members"]),
+        ("try (.net + .tax) catch 0", json!(100), &["`.tax` is missing"]),
+        ("(.tax > 1)? // 7", json!(7), &["`.tax` is missing"]),
+        ("9223372036854775807 + 1", json!(9_223_372_036_854_775_808.0), &["beyond 64 bits"]),
+    ] {
+        let message = value_of(expression, &input, Author::Strict).expect_err(expression);
+        assert!(parts.iter().all(|part| message.contains(part)), "{expression}: {message}");
+        for author in [Author::Lenient, Author::Earlier] {
+            assert_eq!(value_of(expression, &input, author), Ok(in_jq.clone()), "{expression} of {author:?}");
+        }
+    }
+}
+
+#[test]
+fn deliberate_use_of_null_keeps_working() {
+    let input = json!({"old": {"note": null}, "new": {"note": null}, "text": "a, b", "rows": [3, null, "x"]});
+    for (expression, expected) in [
+        ("{id: .id}", json!({"id": null})),
+        ("(.tax // 0) + 1", json!(1)),
+        (".id == null", json!(true)),
+        (r#"has("id")"#, json!(false)),
+        (".old.note == .new.note", json!(true)),
+        (".list + [1]", json!([1])),
+        (".object + {a: 1}", json!({"a": 1})),
+        ("[] | add", json!(null)),
+        ("[null, [1]] | add", json!([1])),
+        (".id | tojson", json!("null")),
+        (".rows | @csv", json!("3,,\"x\"")),
+        (".rows | sort", json!([null, 3, "x"])),
+        ("[.rows[] | numbers]", json!([3])),
+        (r#".text | split(", *"; null)"#, json!(["a", "b"])),
+        (r#".text | [scan("[ab]")]"#, json!(["a", "b"])),
+        (r#".text | gsub("a"; "c"; null)"#, json!("c, b")),
+        (r#"try (.text - 1) catch "refused""#, json!("refused")),
+        (".rows[] | select(. == 4)", json!(null)),
+    ] {
+        assert_eq!(value_of(expression, &input, Author::Strict), Ok(expected), "{expression}");
+    }
+}
+
+#[test]
+fn condition_names_the_task_that_has_replaced_its_data() {
+    let tasks = "- check: {call: http, with: {method: get, endpoint: 'http://bank/limit'}}\n\
+                 - rest: {wait: {seconds: 1}}\n\
+                 - ask: {if: '${ .amount > 1000 }', call: approval, with: {title: 'Pay?'}}\n\
+                 - pay: {set: {paid: true}}";
+    let input = json!({"amount": 50_000});
+
+    let message = result(tasks, &input, Author::Strict).expect_err("it must not pay");
+    for part in ["`.amount` is missing", "the result of `check` has replaced the data", "`$workflow.input.amount`"] {
+        assert!(message.contains(part), "{message}");
+    }
+    assert_eq!(result(tasks, &input, Author::Earlier), Ok(json!({"paid": true})));
+}
+
+#[test]
+fn task_fails_for_a_value_that_its_place_cannot_mean() {
+    let call = |with: &str| format!("- call: {{call: http, with: {{method: get, {with}}}}}");
+    let switch = "- choose: {switch: [{refund: {when: '.kind == \"refund\"', then: refund}}, {pay: {when: 'false', then: pay}}]}\n\
+                  - refund: {set: {did: refund}, then: end}\n\
+                  - pay: {set: {did: pay}}";
+    let listen = "- await: {listen: {to: {any: [{with: {data: '${ .order == $input.order }'}}]}}}";
+    for (tasks, part) in [
+        ("- pay: {if: .approved, set: {paid: true}}".to_owned(), "is a condition, but gives \"false\""),
+        ("- greet: {set: {text: 'Dear ${ .name }'}}".to_owned(), "`.name` is missing"),
+        ("- greet: {run: {shell: {command: echo, arguments: ['${ .name }']}}}".to_owned(), "`.name` is missing"),
+        (call("endpoint: 'http://h/orders?customer={customer}'"), "`.customer` is missing"),
+        (call("endpoint: 'http://h/orders', query: {customer: '${ .customer }'}"), "would leave its parameter out"),
+        (switch.to_owned(), "no case matches"),
+        (listen.to_owned(), "compares two missing members"),
+    ] {
+        let input = json!({"approved": "false", "kind": "other"});
+        let message = result(&tasks, &input, Author::Strict).expect_err(&tasks);
+        assert!(message.contains(part), "{tasks}: {message}");
+        assert!(result(&tasks, &input, Author::Lenient).is_ok(), "{tasks}");
+    }
+
+    let optional = call("endpoint: 'http://h/orders', query: {a: '${ .none }', b: '${ .customer // null }'}");
+    assert!(result(&optional, &json!({"none": null}), Author::Strict).is_ok());
+}
+
+#[test]
+fn parallel_iteration_reads_what_it_has_exported() {
+    let each = |tasks: &str| {
+        let tasks = format!(
+            "- all: {{for: {{in: '[\"a\", \"b\", \"c\"]'}}, metadata: {{fleet: {{parallel: 3}}}}, do: [{tasks}]}}\n\
+             - last: {{set: {{outputs: '${{ . }}', count: '${{ $context.count }}'}}}}"
+        );
+        result(&tasks, &json!({"count": 0}), Author::Strict)
+    };
+    let keep = "{keep: {set: '${ $item }', export: {as: '$context + {customer: .}'}}}";
+    let rest = "{rest: {wait: {seconds: 1}}}";
+    let count = "{count: {set: '${ $context.customer }', export: {as: '$context | .count += 1'}}}";
+
+    let own = each(&format!("{keep}, {rest}, {{use: {{set: '${{ $context.customer }}'}}}}"));
+    assert_eq!(own, Ok(json!({"outputs": ["a", "b", "c"], "count": 0})));
+    assert_eq!(each(&format!("{rest}, {count}")).expect("one export for each item")["count"], 3);
+    let lost = each(&format!("{keep}, {rest}, {count}")).expect_err("a change would be lost");
+    assert!(lost.contains("another iteration has changed `$context.count`"), "{lost}");
+}
+
+#[test]
+fn validation_refuses_what_it_can_know() {
+    for (tasks, part) in [
+        ("- pay: {if: '.state = \"paid\"', set: {a: 1}}", "write `==` to compare"),
+        ("- greet: {set: {text: 'Dear {{ name }}'}}", "`${ .name }`"),
+        ("- sum: {set: {total: .amount}}", "write `${ .amount }` for its value"),
+        ("- one: {set: {a: 1}}\n- two: {set: {b: '${ .amount }'}}", "the output of `one` replaces the data"),
+    ] {
+        assert!(refusal(tasks).contains(part), "{tasks}: {}", refusal(tasks));
+
+        let machine = |author| run(&compiled(tasks, author), &json!({}), web).machine;
+        assert!(machine(Author::Strict).refusal().is_some_and(|refusal| refusal.contains(part)), "{tasks}");
+        assert_eq!(machine(Author::Earlier).refusal(), None, "{tasks}");
+    }
+}
