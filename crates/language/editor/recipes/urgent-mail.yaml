@@ -42,11 +42,10 @@ do:
       with:
         connection: <<model>>
         system: Classify this mail. These are the signs of an urgent one: <<urgent>>
-        # A message has `html` only if `text` lacks some of its content.
         prompt: |-
           Subject: ${ .subject }
 
-          ${ .text + (.html // "") }
+          ${ .text }
         labels: [urgent, normal]
   - report:
       if: ${ .label == "urgent" }

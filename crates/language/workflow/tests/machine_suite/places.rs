@@ -15,8 +15,46 @@ use super::strictness::{Author, compiled, refusal};
 
 /// Pieces of text with a meaning in some place.
 const PIECES: [&str; 40] = [
-    "'", "\"", "`", "$", "$(echo ran)", "`echo ran`", "${HOME}", "\\", "\\n", "\n", "\r", "\t", " ", ";", "|", "&", "*", "~", "#",
-    "?", "/", "..", "%", "%2F", "+", "=", "<", ">", "]]>", "]]", "-->", "&amp;", "{", "}", "EOF", "-n", "é", "🙂", "a", "7",
+    "'",
+    "\"",
+    "`",
+    "$",
+    "$(echo ran)",
+    "`echo ran`",
+    "${HOME}",
+    "\\",
+    "\\n",
+    "\n",
+    "\r",
+    "\t",
+    " ",
+    ";",
+    "|",
+    "&",
+    "*",
+    "~",
+    "#",
+    "?",
+    "/",
+    "..",
+    "%",
+    "%2F",
+    "+",
+    "=",
+    "<",
+    ">",
+    "]]>",
+    "]]",
+    "-->",
+    "&amp;",
+    "{",
+    "}",
+    "EOF",
+    "-n",
+    "é",
+    "🙂",
+    "a",
+    "7",
 ];
 
 /// Reads `[FORMAT, TEXT]` from each line, and prints the value that Python's parsers find in the text.
@@ -69,14 +107,17 @@ fn world(effect: &Effect, _: &str) -> Outcome {
             let output = Command::new("/bin/sh").args(["-c", command]).envs(variables).output().expect("sh runs");
             json!(String::from_utf8_lossy(&output.stdout))
         }
-        Effect::Http(request) => json!({"uri": request.uri.expose(), "body": request.body.expose(), "save": request.files.save}),
+        Effect::Http(request) => {
+            json!({"uri": request.uri.expose(), "body": request.body.expose(), "save": request.files.save})
+        }
         Effect::Tool(request) => request.arguments.expose().clone(),
         other => panic!("{other:?} has no place"),
     })
 }
 
 fn sent(task: &Value, value: &Value, author: Author) -> Result<Value, String> {
-    let result = run(&compiled(&format!("- only: {task}"), author), &json!({"v": value, "base": "http://h"}), world).result();
+    let result =
+        run(&compiled(&format!("- only: {task}"), author), &json!({"v": value, "base": "http://h"}), world).result();
     result.map_err(|error| error.detail.expect("it says why"))
 }
 
@@ -153,7 +194,8 @@ fn parser_receives_exactly_the_text() {
     }
 
     let mut python = Command::new("python3");
-    let mut python = python.args(["-c", PARSERS]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("python3");
+    let mut python =
+        python.args(["-c", PARSERS]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("python3");
     let lines: String = requests.iter().map(|(request, _)| format!("{request}\n")).collect();
     let mut input = python.stdin.take().expect("a pipe");
     let writer = std::thread::spawn(move || input.write_all(lines.as_bytes()));
