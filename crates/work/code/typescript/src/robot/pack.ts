@@ -9,13 +9,10 @@ import type { Files } from '../protocol.ts';
 import { located, placeInHeader } from './diagnosis.ts';
 import { findImports } from './imports.ts';
 import { compile, MODULE, PACKAGE_NAME, PROJECT_MARK, type Strip } from './load.ts';
-import { findSharedVariables } from './loops.ts';
 import { asksForProject, lockedFiles, type Manifest, parseManifest, warnAboutLostSettings } from './manifest.ts';
 import { candidates, localTarget, sourceOf } from './resolution.ts';
-import { tokenize } from './tokens.ts';
 import { hasExactCase, storedName } from './windows.ts';
 
-const EXIT_HOOK = /^\.(on|once|addListener|prependListener)\(['"`](exit|beforeExit)['"`]$/;
 const IS_WINDOWS = process.platform === 'win32';
 /** The CommonJS that `tsc` writes, which no robot can load. */
 const COMMON_JS = /^Object.defineProperty\(exports, "__esModule"/m;
@@ -28,25 +25,6 @@ interface Packed {
 
 /** The files of the program whose main file is at `path`. */
 export function pack(path: string, strip: Strip): Packed {
-  const packed = packProgram(path, strip);
-  for (const [file, code] of Object.entries(packed.files).filter(([file]) => MODULE.test(file))) {
-    for (const { name, line } of findSharedVariables(code)) {
-      const advice = 'copy it to a `const` inside the loop, or pass it as `input`';
-      warn(`all steps of this loop see only the last value of \`${name}\`; ${advice} (${file}:${line})`);
-    }
-    if (hasExitHook(code)) {
-      warn(`${file} has an exit hook, which may be cut off or never run; do its work in a step, and remove it`);
-    }
-  }
-  return packed;
-}
-
-function hasExitHook(code: string): boolean {
-  const words = tokenize(code).map(({ text }) => text);
-  return words.some((word, at) => word === 'process' && EXIT_HOOK.test(words.slice(at + 1, at + 5).join('')));
-}
-
-function packProgram(path: string, strip: Strip): Packed {
   const folder = dirname(resolve(path));
   const name = IS_WINDOWS ? storedName(folder, basename(path)) : basename(path);
   if (!MODULE.test(name)) throw new UsageError(`the name of ${name} must end in .ts, .mts, .js or .mjs`);

@@ -11,7 +11,6 @@ import type { AnyWorkflow } from '../workflow.ts';
 import { runAttempt, type StepFunction } from './attempt.ts';
 import { Branches, WAITS } from './branches.ts';
 import { Callbacks } from './callbacks.ts';
-import { Closures } from './closures.ts';
 import { applyDefaults } from './defaults.ts';
 import { Races } from './races.ts';
 import { microtasksDone, ONLY_STEPS, rejectionsReported, type Scope, scopes, watchWorkflows } from './scope.ts';
@@ -79,7 +78,6 @@ export class Execution {
   readonly #problems = new Set<string>();
   readonly #entries = new Map<string, Entry>();
   readonly #races = new Races();
-  readonly #closures = new Closures();
   /** The results that were not delivered yet, in the order in which their steps ended. */
   readonly #results: Result[] = [];
   readonly #waiters = new Set<{ isReady(): boolean; resume(): void }>();
@@ -111,13 +109,11 @@ export class Execution {
   async advance(results: Result[]): Promise<Turn> {
     this.#results.push(...results);
     this.#isInTurn = true;
-    this.#closures.beginTurn(results);
     this.branches.moments.beginTurn();
     if (!this.#hasBegun) void scopes.run({ ...this.#scope, branches: this.branches }, () => this.#begin());
     do await microtasksDone();
     while (this.#end === undefined && (this.#resumeNext() || this.#deliverNext()));
     this.branches.moments.endTurn();
-    this.#closures.endTurn();
     this.#isInTurn = false;
     await rejectionsReported();
     this.#checkProgress();
@@ -143,7 +139,6 @@ export class Execution {
   run(attempt: Attempt): Promise<Outcome> {
     const { body, request } = this.#entries.get(attempt.name) ?? {};
     if (!body || !request) throw new Error(`the workflow has requested no function for step \`${attempt.name}\``);
-    this.#closures.check(request);
     return runAttempt(this, request, body, attempt);
   }
 
@@ -155,7 +150,6 @@ export class Execution {
     const at = place(frames) ?? this.#workflow.at;
     const request = toJson({ name, at, kind, ...members }, `the request of step \`${name}\``) as Request;
     if (this.hasCleanup) this.#admit(request);
-    if (body) this.#closures.noteRequest(name, body);
     const create = (): StepPromise =>
       new StepPromise((resolve, reject) => {
         this.#entries.set(name, { request, frames, body, isAwaited: false, resolve, reject });
