@@ -18,7 +18,7 @@ import {
 } from './settings.ts';
 import type { Task } from './tasks/task.ts';
 import { checkSettings, isRecord, type Json, Secret, type SecretPlace, type Stored, toJson } from './values.ts';
-import { checkChildInput, checkNotGenerator, type Workflow } from './workflow.ts';
+import { checkNotGenerator, type Workflow } from './workflow.ts';
 
 /** With a workflow object, both signatures of `child` refuse the same argument. Only then does `tsc` point to it. */
 type ChildArguments<I> = [I] extends [never]
@@ -147,9 +147,7 @@ export class Job {
     }
 
     const target = typeof workflow === 'string' ? { workflow } : { workflow: workflow.name, version: workflow.version };
-    const child = { ...members, ...target };
-    checkChildInput(name, child, this.#execution.start.input);
-    return this.#request(kind, name, child);
+    return this.#request(kind, name, { ...members, ...target });
   }
 
   /** Waits for a duration, or until a time. A long wait uses no process. */

@@ -4,15 +4,7 @@ import { UsageError } from './errors.ts';
 import type { Job } from './job.ts';
 import { checkDefaults } from './runtime/defaults.ts';
 import { withoutChance } from './runtime/determinism.ts';
-import {
-  checkParsedOnce,
-  noteParsing,
-  transformedValues,
-  warnIfDrifting,
-  warnIfParsedTwice,
-} from './runtime/reparsing.ts';
-import { scopes } from './runtime/scope.ts';
-import { Successor } from './runtime/successor.ts';
+import { checkParsedOnce, Successor } from './runtime/successor.ts';
 import { callers, place } from './runtime/traces.ts';
 import type { Duration } from './settings.ts';
 import type { Schema } from './tasks/schema.ts';
@@ -88,10 +80,6 @@ const SETTINGS = [
 /** All workflows of this process. */
 export const defined: AnyWorkflow[] = [];
 
-/** The schemas of those whose input a library parses. */
-const standardSchemas = new WeakMap<AnyWorkflow, StandardSchema>();
-const schemasOfRuns = new WeakMap<object, StandardSchema>();
-
 /** Defines the workflow `namespace/name`. The type of its input follows from the schema `input`. */
 export function workflow<const S extends Schema | StandardSchema, O>(
   name: string,
@@ -152,44 +140,14 @@ function parsingWorkflow(
   const read = (given: unknown, receiver: string): Promise<unknown> =>
     withoutChance(subject, () => parse(schema, structuredClone(given), `wrong input for ${receiver}`));
 
-  const definition = workflow(name, { ...settings, input, fillDefaults: false }, async (job, given) => {
+  return workflow(name, { ...settings, input, fillDefaults: false }, async (job, given) => {
     const parsed = await read(given, owner);
-    noteParsing({ given, parsed });
-    const run = scopes.getStore()?.owner;
-    if (run) schemasOfRuns.set(run, schema);
     const returned = await body(job, parsed as never);
     if (returned instanceof Successor) {
       checkParsedOnce({ given, parsed }, { given: returned.input, parsed: await read(returned.input, 'the new job') });
     }
     return returned;
   });
-  standardSchemas.set(definition, schema);
-  return definition;
-}
-
-/** Warns if the child job of `step` would transform a parsed value again. An unknown child may share the schema. */
-export function checkChildInput(
-  step: string,
-  child: { workflow: string; version?: string; input: unknown },
-  rawInput: unknown,
-): void {
-  const versions = defined.filter(({ name }) => name === child.workflow);
-  const known = versions.findLast(({ version }) => version === (child.version ?? version));
-  const owner = scopes.getStore()?.owner;
-  const schema = known ? standardSchemas.get(known) : owner && schemasOfRuns.get(owner);
-  if (!schema) return;
-
-  const condition = known ? '' : `if \`${child.workflow}\` declares the same schema, `;
-  const receiver = `${condition}the child job of step \`${step}\``;
-  const values = transformedValues();
-  const read = (given: unknown): Promise<unknown> => parse(schema, structuredClone(given), receiver);
-  const check = async (): Promise<void> => {
-    const given = toJson(child.input, `the input of ${receiver}`);
-    const input = { given, parsed: await read(given) };
-    if (!warnIfParsedTwice(receiver, input, values) && known) await warnIfDrifting(receiver, input, rawInput, read);
-  };
-  // The request or the child job itself fails for a wrong input, or for a schema that breaks the rules of a workflow.
-  scopes.exit(() => void check().catch(() => {}));
 }
 
 /** Refuses a generator, because a call would not run its code. */

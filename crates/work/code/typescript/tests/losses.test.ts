@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { queryObjects } from 'node:v8';
-import { type Job, type JobRequest, task, workflow } from '../src/index.ts';
+import { type Job, type JobRequest, workflow } from '../src/index.ts';
 import { Execution } from '../src/runtime/execution.ts';
 import type { StandardSchema } from '../src/tasks/standard.ts';
 import { DENIED, run } from '../src/testing.ts';
@@ -163,45 +163,6 @@ test('a saga that completes after losing a race is named, unless it is awaited a
     await Promise.race(both);
   };
   assert.match(await warnings('first book next', lateRace), /not undo `book`/);
-});
-
-test('a child job or task that transforms a parsed value again is named', async () => {
-  const input: StandardSchema = z.object({ p: z.number().transform((p: number) => p * 100), id: z.string().trim() });
-  const child = workflow('t/child', { version: '1.0.0', input }, nothing);
-  const receivers: ((job: Job, value: unknown) => Promise<unknown>)[] = [
-    (job, value) => due(job, job.child('a', child, value)),
-    (job, value) => job.detach('a', 't/child', value),
-    (job, value) => job.detach('a', 't/elsewhere', value),
-    (job, value) => job.step('a', task('a', { input }, nothing), { input: value }),
-  ];
-  for (const pass of receivers) {
-    const log = (raw?: object): Promise<string> => {
-      const parent = workflow('t/parent', { version: '1.0.0', input }, (job, parsed) => pass(job, raw ?? parsed));
-      return logOf(() => run(parent, { p: 5, id: ' x ' }));
-    };
-    assert.match(await log(), /changes `input.p`/);
-    assert.equal(await log({ p: 5, id: 'x' }), '');
-  }
-});
-
-test('a value that a child job changes at every reading is named, unless the raw input has it', async () => {
-  const log = (schema: unknown, p: unknown, raw: object = {}): Promise<string> => {
-    const input: StandardSchema = z.object({ p: schema, tags: z.string().transform((all: string) => all.split(',')) });
-    const child = workflow('t/child', { version: '1.0.0', input }, nothing);
-    const parent = workflow('t/parent', '1.0.0', (job) => job.detach('a', child, { p, tags: 'a,b' }));
-    return logOf(() => run(parent, raw));
-  };
-  for (const number of [z.number(), z.number().max(1000)]) {
-    const cents = number.transform((p: number) => p * 100);
-    assert.match(await log(cents, 500), /changes `input.p` a second time/);
-    assert.match(await log(cents, 500, { count: 500 }), /changes `input.p` a second time/);
-    assert.equal(await log(cents, 500, { items: [{ p: 500 }] }), '');
-  }
-
-  assert.equal(await log(z.string().trim(), ' x '), '');
-  assert.equal(await log(z.number().transform(Math.round), 1.5), '');
-  assert.equal(await log(z.coerce.date(), '2030-01-01'), '');
-  assert.equal(await log(z.number().default(1), undefined), '');
 });
 
 test('a successor may get raw values of another shape, but no date that would move again', async () => {

@@ -2,7 +2,6 @@
 
 import { UsageError } from '../errors.ts';
 import type { StepFunction } from '../runtime/attempt.ts';
-import { warnIfParsedTwice } from '../runtime/reparsing.ts';
 import { SETTINGS, type StepSettings } from '../settings.ts';
 import { checkSettings } from '../values.ts';
 import { checkNotGenerator } from '../workflow.ts';
@@ -57,12 +56,7 @@ export function task<O, const S extends Schema | StandardSchema = typeof NO_ARGU
   const subject = `wrong arguments for task \`${name}\``;
   const checked: StepFunction<unknown, O> = (step, given = {}) => {
     const call = (value: unknown): O | Promise<O> => callChecked(name, rest, () => body(step, value as Parsed<S>));
-    if (isStandard(schema)) {
-      return parse(schema, given, subject).then((parsed) => {
-        warnIfParsedTwice(`task \`${name}\``, { given, parsed });
-        return call(parsed);
-      });
-    }
+    if (isStandard(schema)) return parse(schema, given, subject).then(call);
 
     const cause = mismatch(input, given);
     if (cause !== undefined) throw new ArgumentError(`${subject}: ${cause}`);
