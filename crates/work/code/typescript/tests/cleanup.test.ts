@@ -218,14 +218,13 @@ test('a failed step does not wait for a loser that may be its time limit', async
   ];
   for (const limit of limits) {
     const stopper = new AbortController();
-    write.mock.resetCalls();
     await failAfter(() => Promise.race([Promise.reject(new Error('full')), limit(stopper.signal)]), nothing);
     stopper.abort();
-    assert.match(String(write.mock.calls[0]?.arguments[0]), /`book` may have ended with unfinished.*cleanup.test.ts/);
+    assert.equal(write.mock.callCount(), 0);
   }
 });
 
-test('endless work and raced timers of a failed step are named, but its idle connection is not', async (t) => {
+test('endless work of a failed step is named, but not its time limit or idle connection', async (t) => {
   let log = '';
   let timer: NodeJS.Timeout | undefined;
   const server = createServer((_, response) => response.end('a')).listen(0, '127.0.0.1');
@@ -240,23 +239,10 @@ test('endless work and raced timers of a failed step are named, but its idle con
 
   await failAfter(() => Promise.race([null, limit()]), nothing);
   clearTimeout(timer);
-  assert.match(log, /^.*`book` has left a timer.*\n$/);
+  assert.equal(log, '');
 
   await failAfter(() => (timer = setInterval(nothing, 1)), nothing, { timeout: '1s' });
   assert.match(log, /`book` has ended with unfinished work.*cleanup.test.ts/);
-});
-
-test('a timer that a completed step has left is named before a compensation', async (t) => {
-  const write = t.mock.method(process.stderr, 'write', () => true);
-  let timer: NodeJS.Timeout | undefined;
-  const body: Body = (job) =>
-    job.saga(async (saga) => {
-      saga.undo('book', () => clearInterval(timer));
-      await job.step('book', () => void (timer = setInterval(nothing, 1).unref()));
-      throw new Error('full');
-    });
-  await failure(body, {});
-  assert.match(String(write.mock.calls[0]?.arguments[0]), /`book` has left a timer.*during the cleanup/);
 });
 
 test('an error without frames gets one, by which the node separates its trace from the reason', async () => {

@@ -162,18 +162,18 @@ test('a process with leftover callbacks serves no later job', async (t) => {
     const { runInThisContext } = await import('node:vm');
     const open = runInThisContext('(dial, ...to) => (setInterval(() => {}, 1e6), dial(...to))', '/node_modules/a');
     await new Promise((resolve) => open(connect, ${(server.address() as AddressInfo).port}, '127.0.0.1', resolve))`;
-  const cases: [string, true | undefined, boolean][] = [
-    ['const again = () => setTimeout(again, 1); again()', true, true],
-    ['setInterval(() => {}, 1).unref()', true, false],
-    [ordinary, undefined, false],
-    [pool, undefined, false],
+  const cases: [string, true | undefined][] = [
+    ['const again = () => setTimeout(again, 1); again()', true],
+    ['setInterval(() => {}, 1).unref()', true],
+    [ordinary, undefined],
+    [pool, undefined],
   ];
-  for (const [code, isSpent, isNamed] of cases) {
+  for (const [code, isSpent] of cases) {
     const robot = await loaded(t, { a: `await job.step('a', async () => { ${code}; })` });
     await robot.start('a');
     assert.equal((await robot.run('a')).value, null);
     const { hasChildren } = await robot.advance({ name: 'a', atMs: 1 });
-    assert.deepEqual([hasChildren, robot.logs.some(({ text }) => /has left/.test(text))], [isSpent, isNamed], code);
+    assert.deepEqual([hasChildren, robot.logs], [isSpent, []], code);
   }
 });
 

@@ -1,8 +1,6 @@
 // Runs the exit hooks. Only the exit status reports their problems, because a text may have the secrets of any job.
 
 import { AsyncLocalStorage, createHook } from 'node:async_hooks';
-import type { Request } from '../protocol.ts';
-import { Callbacks } from '../runtime/callbacks.ts';
 import { Work } from '../runtime/unfinished.ts';
 
 /** How long exit hooks may take. The robot kills the process a little later. */
@@ -32,7 +30,7 @@ export function exitAfterHooks(): void {
 
 /** Returns a check whether `hook` is unfinished. That the process still runs proves nothing, because pools keep it. */
 function start(hook: (code: number) => unknown): () => Promise<boolean> {
-  const work = new Work(undefined, new Callbacks({ running: new Set() }, {} as Request));
+  const work = new Work();
   const inside = new AsyncLocalStorage<Work>();
   createHook({
     init: (id, type, _, resource) =>

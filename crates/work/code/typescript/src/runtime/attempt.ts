@@ -4,7 +4,6 @@ import { Cancelled, UsageError, warn } from '../errors.ts';
 import type { Attempt, Outcome, Request } from '../protocol.ts';
 import { lengthMs } from '../settings.ts';
 import { type Json, toJson } from '../values.ts';
-import { Callbacks } from './callbacks.ts';
 import { exceptionOf } from './exceptions.ts';
 import type { Execution } from './execution.ts';
 import { type Scope, scopes } from './scope.ts';
@@ -128,7 +127,7 @@ export async function runAttempt(
   const fail = (error: unknown): void => (owner.running.has(abort) ? abort(error) : owner.fail(error));
   owner.running.add(abort);
   const stopper = owner.hasCleanup ? new AbortController() : undefined;
-  const work = new Work(stopper?.signal, new Callbacks(owner, request));
+  const work = new Work(stopper?.signal);
   const startedMs = performance.now();
   const call = async (): Promise<Outcome> => {
     const { id: jobId, folder } = owner.start;
@@ -146,7 +145,6 @@ export async function runAttempt(
   try {
     return await Promise.race([stray.promise, scopes.run(scope, call)]);
   } catch (error) {
-    owner.hasFailedAttempt = true;
     // A compensation must not overtake work that the function has left running. After a stray error, it may never end.
     if (stopper) await finishWork(work, request, isStray ? 0 : patienceMs(request, startedMs), true);
     noteSecrets(attempt.secrets);
@@ -167,14 +165,11 @@ function patienceMs({ timeout }: Request, startedMs: number): number {
 
 /** Waits for the work that the function has not awaited. */
 async function finishWork(work: Work, request: Request, limitMs: number, hasFailed: boolean): Promise<void> {
-  const certain = await work.finish(limitMs, hasFailed, request.at);
-  const at = certain ?? (hasFailed ? work.loserPlace(request.at) : undefined);
+  const at = await work.finish(limitMs, hasFailed, request.at);
   if (at === undefined) return;
 
-  work.callbacks.isReported = true;
-  const verb = certain === undefined ? 'may have' : 'has';
   const risk = hasFailed
     ? 'a retry or a cleanup may overtake; stop or await it in `finally`'
     : 'may be killed; await it; forEach() does not wait, but Promise.all() does';
-  warn(`step \`${request.name}\` ${verb} ended with unfinished work, which ${risk} (${at})`);
+  warn(`step \`${request.name}\` has ended with unfinished work, which ${risk} (${at})`);
 }

@@ -10,7 +10,6 @@ import { type Json, toJson } from '../values.ts';
 import type { AnyWorkflow } from '../workflow.ts';
 import { runAttempt, type StepFunction } from './attempt.ts';
 import { Branches, WAITS } from './branches.ts';
-import { Callbacks } from './callbacks.ts';
 import { applyDefaults } from './defaults.ts';
 import { Races } from './races.ts';
 import { microtasksDone, ONLY_STEPS, rejectionsReported, type Scope, scopes, watchWorkflows } from './scope.ts';
@@ -46,11 +45,6 @@ class StepPromise extends Promise<Json> {
   }
 }
 
-/** Whether the job stays in this process while `request` is open. */
-function keepsRobot({ kind }: Request): boolean {
-  return kind !== 'child' && !WAITS.includes(kind);
-}
-
 /** The state of one job in this process. */
 export class Execution {
   readonly start: Start;
@@ -64,7 +58,6 @@ export class Execution {
   readonly hasCleanup: boolean;
   /** Whether the function has received `Cancelled`. */
   isJobCancelled = false;
-  hasFailedAttempt = false;
   /** The sagas that have not ended, in the order of their starts. */
   readonly sagas = new Set<Compensations>();
   readonly callers = new Callers(() => this.checkCaller());
@@ -120,10 +113,6 @@ export class Execution {
     if (this.#end) this.#reportLosses(this.#end);
     const requests = this.#requests;
     this.#requests = [];
-    const hasFailed = this.hasFailedAttempt || this.isJobCancelled;
-    if (requests.some(({ cleanup, undoes }) => undoes || (cleanup && hasFailed))) Callbacks.reportBeforeCleanup(this);
-    if (this.#end) Callbacks.reportAtEnd(this);
-    else if (!requests.some(keepsRobot) && this.#mayLeaveRobot()) Callbacks.reportDeferred(this);
     const { left } = this.#races;
     const notices = this.callers.takeNotices();
     return {
@@ -323,10 +312,6 @@ export class Execution {
   /** Whether no code waits for this `job.receive`. Its request is withheld, so that another step can read it. */
   #isIdleReceiver({ request, isAwaited }: Entry): boolean {
     return request.requests === true && (!isAwaited || this.#races.left.has(request.name));
-  }
-
-  #mayLeaveRobot(): boolean {
-    return this.running.size === 0 && !this.#openEntries().some(({ request }) => keepsRobot(request));
   }
 
   #isCleaningUp(): boolean {

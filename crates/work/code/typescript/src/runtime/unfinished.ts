@@ -9,7 +9,7 @@
 
 import { createHook } from 'node:async_hooks';
 import { setTimeout as pause } from 'node:timers';
-import type { Callbacks } from './callbacks.ts';
+import { Callbacks } from './callbacks.ts';
 import { rejectionsReported, scopes } from './scope.ts';
 import { creators, isOwnFrame, originOfCall, place, rawFrames } from './traces.ts';
 
@@ -31,18 +31,17 @@ const hook = createHook({
 
 /** The pending promises of one attempt. */
 export class Work {
-  readonly callbacks: Callbacks;
+  readonly callbacks = new Callbacks();
   readonly #origins = new Map<number, Error>();
-  /** The promises that were pending in a race. They count only after a failure or the signal to stop. */
+  /** The promises that were pending in a race. They count only after the signal to stop. */
   readonly #raced = new Map<number, Error>();
   readonly #signal: AbortSignal | undefined;
   #isClosed = false;
   /** The time at which the budget of stacks is full again. */
   #refilledMs = 0;
 
-  constructor(signal: AbortSignal | undefined, callbacks: Callbacks) {
+  constructor(signal?: AbortSignal) {
     this.#signal = signal;
-    this.callbacks = callbacks;
     hook.enable();
   }
 
@@ -84,15 +83,9 @@ export class Work {
     }
   }
 
-  /** After `finish`: the place of something that a race has left behind. */
-  loserPlace(stepPlace: string): string | undefined {
-    return this.#firstPlace(true) ?? this.callbacks.firstPlace(true, stepPlace);
-  }
-
   /** Ends the observation. */
   close(): void {
     this.#isClosed = true;
-    this.callbacks.hasEnded = true;
     this.#forget();
   }
 
