@@ -71,7 +71,7 @@ export class Job {
   saga<O>(body: (saga: Saga) => Promise<O>): Promise<O> {
     this.#execution.requireCleanup('job.saga');
     const stepsFor = (submit: Submit): Steps => new Job(this.#execution, submit);
-    return this.#execution.branches.watchSaga((onComplete) => runSaga(this.#execution, stepsFor, body, onComplete));
+    return runSaga(this.#execution, stepsFor, body);
   }
 
   /** Runs a function with `settings.input`, and stores its result. */

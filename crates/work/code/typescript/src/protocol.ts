@@ -18,6 +18,9 @@ export type Outcome = { value: Json } | { error: Failure };
 /** The kinds of steps. */
 export type Kind = 'step' | 'call' | 'child' | 'detach' | 'sleep' | 'listen' | 'emit' | 'approve';
 
+/** The kinds of steps that have no effects. */
+export const WAITS: Kind[] = ['sleep', 'listen', 'approve'];
+
 /** A step that the workflow function has asked for. Its further members depend on its kind. */
 export interface Request {
   name: string;

@@ -39,11 +39,6 @@ export class Callers {
     return [...new Set(this.#unanswered.values())];
   }
 
-  /** Whether the request that `step` has read has a response. */
-  isAnswered(step: string): boolean {
-    return !this.#unanswered.has(step);
-  }
-
   setState(value: unknown): void {
     this.#checkCaller();
     const state = bounded(value, 'the state');

@@ -2,9 +2,8 @@
 
 import { CompensationFailed, UsageError, warn } from './errors.ts';
 import type { Steps, Submit } from './job.ts';
-import type { Request } from './protocol.ts';
+import { type Request, WAITS } from './protocol.ts';
 import type { StepFunction } from './runtime/attempt.ts';
-import { WAITS } from './runtime/branches.ts';
 import type { Execution } from './runtime/execution.ts';
 import { type Scope, scopes } from './runtime/scope.ts';
 import { asError } from './runtime/traces.ts';
@@ -94,13 +93,14 @@ export class Compensations {
     if (owner) owner.#effects.push(name);
   }
 
-  /** Ends the saga, and passes its compensations to the one around it. Returns the names of their steps. */
-  complete(): string[] {
+  /** Ends the saga, and passes its compensations to the one around it. */
+  complete(): void {
     this.#state = 'completed';
     this.#execution.sagas.delete(this);
     const heir = this.#withOuter().find((saga) => saga.#state !== 'completed');
     if (heir) heir.#effects.push(...this.#effects);
     for (const [name, compensation] of this.#byStep) {
+      this.#execution.stepsOfCompletedSagas.add(name);
       if (!this.#execution.hasRequested(name)) {
         this.#execution.complain(`saga.undo() names step \`${name}\`, which the workflow has not requested`);
       } else if (heir && heir.#byStep.has(name)) {
@@ -109,7 +109,6 @@ export class Compensations {
         heir.#byStep.set(name, compensation);
       }
     }
-    return [...this.#byStep.keys()];
   }
 
   /** Runs the compensations, only once. Returns their failures. */
@@ -127,7 +126,6 @@ export class Compensations {
     const earlier = this.#innerSagas();
     await this.#execution.until(() => !this.#execution.isAnyWorking([...this.#requested, ...this.#byStep.keys()]));
     this.#state = 'undone';
-    this.#execution.branches.noteUndoing(this.#requested);
     const failures = await Compensations.abandon([...new Set([...earlier, ...this.#innerSagas()])]);
     this.#reportGaps();
 
@@ -165,7 +163,7 @@ export class Compensations {
 }
 
 /** Warns that the effects of these steps stay. */
-export function warnNotUndone(names: string[], reason: string): void {
+function warnNotUndone(names: string[], reason: string): void {
   const listed = names.slice(0, NAMES_MAX).map((name) => `\`${name}\``);
   const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : '';
   if (names.length > 0) warn(`the saga does not undo ${listed.join(', ')}${more}: ${reason}`);
@@ -183,7 +181,6 @@ export async function runSaga<O>(
   execution: Execution,
   stepsFor: (submit: Submit) => Steps,
   body: (saga: Saga) => Promise<O>,
-  onComplete: (names: string[]) => void,
 ): Promise<O> {
   execution.checkCaller();
   const outer = scopes.getStore() as Scope;
@@ -194,7 +191,7 @@ export async function runSaga<O>(
   try {
     const result = await scopes.run({ ...outer, saga: compensations }, body, { undo });
     if (!compensations.isAbandoned) {
-      onComplete(compensations.complete());
+      compensations.complete();
       return result;
     }
   } catch (cause) {

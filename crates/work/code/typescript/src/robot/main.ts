@@ -6,7 +6,6 @@ import type { Attempt, Files, Result, Start } from '../protocol.ts';
 import { hasLeftCallbacks } from '../runtime/callbacks.ts';
 import { watchChance } from '../runtime/determinism.ts';
 import { Execution } from '../runtime/execution.ts';
-import { mentionsBranches } from '../runtime/moments.ts';
 import { scopes } from '../runtime/scope.ts';
 import { describe } from '../runtime/traces.ts';
 import { parseExactly } from '../values.ts';
@@ -35,7 +34,6 @@ class Session {
   #workflows: AnyWorkflow[] = [];
   #firstDirectory = '/';
   #workingDirectory = '/';
-  #mentionsBranches = true;
   #hasStartedPrograms = (): boolean => false;
   #execution: Execution | undefined;
   /** Reports an error that has no scope while the program is loaded. */
@@ -67,7 +65,6 @@ class Session {
     if (workflows === undefined) return { type: 'needsLibraries' };
     this.#workflows = workflows;
     this.#workingDirectory = process.cwd();
-    this.#mentionsBranches = mentionsBranches(Object.values(first.files));
     this.#hasStartedPrograms = watchPrograms();
     return { type: 'loaded', workflows: this.#workflows.map(({ manifest }) => manifest) };
   }
@@ -83,7 +80,6 @@ class Session {
       // A step of the previous job may have changed it.
       if (this.#execution) process.chdir(this.#workingDirectory);
       this.#execution = new Execution(workflow, { ...message, folder: message.folder ?? this.#firstDirectory }, warn);
-      this.#execution.branches.moments.isWatching = this.#mentionsBranches || this.#execution.hasCleanup;
     } else if (message.type === 'advance' && this.#execution) {
       const turn = await this.#execution.advance(message.results);
       const hasChildren = turn.end !== undefined && (mayHaveChildren() || hasLeftCallbacks());

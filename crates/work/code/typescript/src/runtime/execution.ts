@@ -3,13 +3,12 @@
 
 import { Job } from '../job.ts';
 import { CANCELLED, Cancelled, JOB_CANCELLED, StepError, UsageError, warn } from '../errors.ts';
-import type { Attempt, Kind, Outcome, Request, Result, Start, Turn } from '../protocol.ts';
+import { type Attempt, type Kind, type Outcome, type Request, type Result, type Start, type Turn, WAITS } from '../protocol.ts';
 import { Callers } from '../requests.ts';
-import { Compensations, requireUndone, warnNotUndone } from '../saga.ts';
+import { Compensations, requireUndone } from '../saga.ts';
 import { type Json, toJson } from '../values.ts';
 import type { AnyWorkflow } from '../workflow.ts';
 import { runAttempt, type StepFunction } from './attempt.ts';
-import { Branches, WAITS } from './branches.ts';
 import { applyDefaults } from './defaults.ts';
 import { Races } from './races.ts';
 import { microtasksDone, ONLY_STEPS, rejectionsReported, type Scope, scopes, watchWorkflows } from './scope.ts';
@@ -61,7 +60,8 @@ export class Execution {
   /** The sagas that have not ended, in the order of their starts. */
   readonly sagas = new Set<Compensations>();
   readonly callers = new Callers(() => this.checkCaller());
-  readonly branches = new Branches();
+  /** The steps for which a completed saga has registered a compensation. */
+  readonly stepsOfCompletedSagas = new Set<string>();
   successor: Successor | undefined;
   /** Describes the latest compensation without a step, for the job's error. */
   skippedCompensation: string | undefined;
@@ -102,11 +102,9 @@ export class Execution {
   async advance(results: Result[]): Promise<Turn> {
     this.#results.push(...results);
     this.#isInTurn = true;
-    this.branches.moments.beginTurn();
-    if (!this.#hasBegun) void scopes.run({ ...this.#scope, branches: this.branches }, () => this.#begin());
+    if (!this.#hasBegun) void scopes.run(this.#scope, () => this.#begin());
     do await microtasksDone();
     while (this.#end === undefined && (this.#resumeNext() || this.#deliverNext()));
-    this.branches.moments.endTurn();
     this.#isInTurn = false;
     await rejectionsReported();
     this.#checkProgress();
@@ -139,11 +137,9 @@ export class Execution {
     const at = place(frames) ?? this.#workflow.at;
     const request = toJson({ name, at, kind, ...members }, `the request of step \`${name}\``) as Request;
     if (this.hasCleanup) this.#admit(request);
-    const create = (): StepPromise =>
-      new StepPromise((resolve, reject) => {
-        this.#entries.set(name, { request, frames, body, isAwaited: false, resolve, reject });
-      });
-    const promise = this.branches.noteRequest(request, create);
+    const promise = new StepPromise((resolve, reject) => {
+      this.#entries.set(name, { request, frames, body, isAwaited: false, resolve, reject });
+    });
     const entry = this.#entries.get(name) as Entry;
     // The function may await a failed step later. If it never does, the end of the workflow reports that.
     promise.catch(() => {});
@@ -169,7 +165,6 @@ export class Execution {
     if (entry.endedMs !== undefined) return;
 
     this.#races.left.set(name, 'cancelled');
-    this.branches.noteCancellation(name);
     Object.assign(entry, { isAwaited: true, endedMs: this.nowMs });
     entry.reject(raisedAt(new StepError(name, CANCELLED), entry.frames));
   }
@@ -242,7 +237,6 @@ export class Execution {
       const { manifest, fillDefaults } = this.#workflow;
       applyDefaults((manifest as { input?: Json }).input, input, fillDefaults);
       const returned = await this.#workflow.body(new Job(this), input as never);
-      this.branches.noteEnd();
       if (this.successor && returned !== this.successor) {
         throw new UsageError('job.continueAsNew() does not end the function; return its value');
       }
@@ -252,7 +246,6 @@ export class Execution {
       if (this.sagas.size > 0) await this.#endSagas(new Error('the workflow has returned before its saga'));
       this.#end ??= { value };
     } catch (error) {
-      this.branches.noteEnd();
       if (this.hasCleanup) await this.#endSagas(error).catch((failure: unknown) => this.fail(failure));
       this.fail(error);
     }
@@ -273,8 +266,6 @@ export class Execution {
   #reportLosses(end: Outcome): void {
     this.#results.forEach((result) => this.#reportLateCancellation(result));
     this.sagas.forEach((saga) => saga.reportLoss());
-    const kept = this.branches.doneByLosers().filter((name) => !this.hasRequested(`undo-${name}`));
-    warnNotUndone(kept, 'it has completed, but lost a race; await the loser, or put the race inside the saga');
     if ('error' in end && this.skippedCompensation) end.error.detail += `; ${this.skippedCompensation}`;
     for (const type of this.callers.unansweredTypes()) {
       const advice = 'call its respond() or reject() first';
@@ -282,19 +273,14 @@ export class Execution {
     }
 
     const cause = this.successor ? 'job.continueAsNew()' : 'the end of the workflow';
-    const undoable = this.branches.leftBySagas();
-    for (const { name, at } of undoable) {
-      warn(`${cause} cancels step \`${name}\` without its compensation; await it, or throw inside the saga (${at})`);
-    }
-    if ('error' in end || this.isJobCancelled) return;
-
-    const others = this.branches.cutOff(this.successor !== undefined).filter((request) => !undoable.includes(request));
-    for (const { name, at, kind } of others) {
-      const alternative = WAITS.includes(kind) ? ', or use job.cancel()' : '';
-      warn(`${cause} cancels step \`${name}\`; await its caller first${alternative} (${at})`);
-    }
-    for (const { name, at } of this.branches.stalledReceivers().filter(({ name }) => this.callers.isAnswered(name))) {
-      warn(`${cause} cuts off the handler of \`${name}\`, which waits for a promise; await the handler first (${at})`);
+    const hasCompleted = 'value' in end && !this.isJobCancelled;
+    for (const { name, at, kind } of this.#openEntries().map(({ request }) => request)) {
+      if (WAITS.includes(kind)) continue;
+      if (this.stepsOfCompletedSagas.has(name)) {
+        warn(`${cause} cancels step \`${name}\` without its compensation; await it, or throw inside the saga (${at})`);
+      } else if (hasCompleted) {
+        warn(`${cause} cancels step \`${name}\`, which may be half done; await it if it must finish (${at})`);
+      }
     }
   }
 
@@ -350,7 +336,6 @@ export class Execution {
     const entry = this.#entries.get(name) as Entry;
     entry.endedMs = atMs;
     entry.hasSucceeded = !error;
-    this.branches.noteResult(name, !error);
     entry.isStopped = error?.type === JOB_CANCELLED.type && error.title === JOB_CANCELLED.title;
     this.#noteUse(entry);
     try {

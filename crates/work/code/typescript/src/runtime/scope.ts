@@ -6,7 +6,6 @@ import { setImmediate } from 'node:timers';
 import { UsageError } from '../errors.ts';
 import type { Request } from '../protocol.ts';
 import type { Compensations } from '../saga.ts';
-import type { Branches } from './branches.ts';
 import type { Races } from './races.ts';
 import type { Work } from './unfinished.ts';
 
@@ -28,8 +27,6 @@ export interface Scope {
   race(): void;
   /** In a workflow function: its listeners. */
   readonly races?: Races;
-  /** In a workflow function: its branches. */
-  readonly branches?: Branches;
   /** The innermost saga around the code. It may have ended. */
   readonly saga?: Compensations;
 }
@@ -59,17 +56,8 @@ export function watchWorkflows(): void {
     const value = function (this: unknown, values: Iterable<unknown>): Promise<unknown> {
       const scope = scopes.getStore();
       scope?.race();
-      const race = (): Promise<unknown> =>
-        scope?.branches?.race(values, name, original.bind(this)) ?? original.call(this, values);
+      const race = (): Promise<unknown> => original.call(this, values);
       return scope?.races && Array.isArray(values) ? scope.races.run(values, race) : race();
-    };
-    Object.defineProperty(Promise, name, { value });
-  }
-
-  for (const name of ['all', 'allSettled'] as const) {
-    const original = Promise[name] as (values: unknown) => Promise<unknown>;
-    const value = function (this: unknown, values: Iterable<unknown>): object {
-      return scopes.getStore()?.branches?.moments.gather(values, original.bind(this)) ?? original.call(this, values);
     };
     Object.defineProperty(Promise, name, { value });
   }
