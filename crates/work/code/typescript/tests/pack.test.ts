@@ -42,7 +42,7 @@ test('a packed program has its modules and listed files, and none has run', asyn
     'later.ts': "import './main.mts'; throw new Error('it ran');",
     'data.json': '\uFEFF[1]',
     'texts/a.txt': 'a\r\n',
-    'unused.ts': '',
+    'main.test.ts': '',
     'package.json': '{"dependencies": {"fleet-workflows": "file:../x"}, "fleet": {"files": ["texts", "*/*.txt"]}}',
   });
   const { files } = await new Process(t).pack(join(folder, 'main.mts'));
@@ -53,14 +53,15 @@ test('a packed program has its modules and listed files, and none has run', asyn
 });
 
 test('packing refuses what a robot could not load', () => {
-  const depends = { 'package.json': '{"dependencies": {"a": "1"}}' };
+  const depends = { 'package.json': '{"dependencies": {"a": "1"}}', 'main.js': "import 'a';" };
   const linked = { '': { dependencies: { a: '1' } }, 'node_modules/a': { link: true } };
   const cases: [Record<string, string | Buffer>, RegExp][] = [
     [{ 'main.js': "\nimport '../a.js';" }, /outside the folder.*\(main.js:2\)/],
     [{ 'main.js': "import './a.js';", 'a.mts': '' }, /whole name of the file a.mts \(main.js:1\)/],
-    [{ 'main.js': "import '@a/b/c';" }, /npm install @a\/b`/],
+    [{ 'main.js': "import '@a/b/c';" }, /`@a\/b` is not in `dependencies`/],
     [{ 'main.js': Buffer.from('// é', 'latin1') }, /not UTF-8/],
-    [{ 'package.json': '{"dependencies": {"a": "1"}, "patchedDependencies": {}}' }, /cannot apply/],
+    [{ ...depends, 'bun.lock': '' }, /cannot read bun.lock/],
+    [{ ...depends, 'package-lock.json': '{}', 'yarn.lock': '' }, /has package-lock.json and yarn.lock/],
     [depends, /package-lock.json is missing/],
     [{ ...depends, 'package-lock.json': '{"packages": {}}' }, /does not match/],
     [{ ...depends, 'package-lock.json': JSON.stringify({ packages: linked }) }, /from a local path/],

@@ -9,7 +9,7 @@ import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { promisify } from 'node:util';
-import { PROJECT_MARK } from '../src/robot/load.ts';
+import { PROJECT_MARK } from '../src/robot/mark.ts';
 import { pack } from '../src/robot/pack.ts';
 import { folderWith, Process } from './support/robot.ts';
 import { MODULES } from './support/tools.ts';
@@ -147,12 +147,11 @@ test('a program of an earlier release keeps its files, and the commands of the m
   const library = { 'package.json': '{"name": "uname", "version": "1.0.0", "bin": "run"}', run: '#!/bin/sh\necho own' };
   const dependencies = { uname: await publish(t, folderWith(library)) };
   const project = folderWith({
-    'package.json': JSON.stringify({ optionalDependencies: dependencies, allowScripts: {}, patchedDependencies: {} }),
-    '.npmrc': 'legacy-peer-deps=true',
+    'package.json': JSON.stringify({ dependencies, allowScripts: {}, patchedDependencies: {} }),
+    '.npmrc': 'fund=false',
     'main.ts': `${IMPORT} import { execSync } from 'node:child_process'; import './x.js';
       workflow('t/a', '1.0.0', (job) => job.step('s', () => String(execSync('uname'))));`,
     'x.js': '',
-    'x.ts': '',
   });
   const home = homeFor(dependencies.uname);
   await execute(project, home, 'npm', 'install', '--package-lock-only');
@@ -166,33 +165,24 @@ test('a program of an earlier release keeps its files, and the commands of the m
   assert.equal((await robot.run('s')).value, String(execFileSync('uname')));
 });
 
-test('JavaScript that is packed in place of its source gives a warning', async (t) => {
+test('a source is packed in place of its JavaScript, which may be older', () => {
   const folder = folderWith({ 'main.ts': "import './x.js'; import './y.js';", 'x.js': '', 'x.ts': '', 'y.js': '' });
-  const robot = new Process(t);
-  assert.deepEqual(Object.keys((await robot.pack(join(folder, 'main.ts'))).files), ['main.ts', 'x.js', 'y.js']);
-  assert.match(robot.logs.map(({ text }) => text).join(''), /^warning: the program uses x.js, .*`fleet.project`.*\n$/);
+  assert.deepEqual(Object.keys(pack(join(folder, 'main.ts'), String).files), ['main.ts', 'x.ts', 'y.js', PROJECT_MARK]);
 });
 
-test('settings of npm that only a project keeps give a warning', (t) => {
+test('the settings of npm apply without `fleet.project`', () => {
   const dependencies = { a: '1' };
-  const logOf = (manifest: object, npmrc = 'fund=false'): string => {
+  const installed = (manifest: object, npmrc = 'fund=false'): Record<string, unknown> => {
     const folder = folderWith({
-      'main.ts': '',
+      'main.ts': "import 'a';",
       '.npmrc': npmrc,
       'package.json': JSON.stringify(manifest),
       'package-lock.json': JSON.stringify({ packages: { '': { dependencies } } }),
     });
-    const { mock } = t.mock.method(process.stderr, 'write', () => true);
-    pack(join(folder, 'main.ts'), String);
-    mock.restore();
-    return mock.calls.map((call) => call.arguments[0]).join('');
+    return JSON.parse(pack(join(folder, 'main.ts'), String).files['package.json']);
   };
-  const allowScripts = { a: true };
-  assert.match(logOf({ dependencies, allowScripts }), /^warning: .*`allowScripts`.*`fleet.project`/);
-  assert.match(logOf({ dependencies, patchedDependencies: { a: 'a.patch' } }), /`patchedDependencies`.*image/);
-  assert.match(logOf({ optionalDependencies: dependencies }), /`optionalDependencies`.*`fleet.project`/);
-  assert.match(logOf({ dependencies }, 'legacy-peer-deps=true'), /\.npmrc.*`fleet.project`/);
-  for (const quiet of [{ dependencies }, { allowScripts }, { dependencies, allowScripts, fleet: { project: true } }]) {
-    assert.equal(logOf(quiet), '');
-  }
+  assert.deepEqual(installed({ dependencies, allowScripts: { a: true } }).allowScripts, { a: true });
+  assert.deepEqual(installed({ optionalDependencies: dependencies }).optionalDependencies, dependencies);
+  assert.equal(installed({ dependencies }, 'legacy-peer-deps=true').npmrc, 'legacy-peer-deps=true');
+  assert.throws(() => installed({ dependencies, patchedDependencies: { a: 'a.patch' } }), /patch of `a`.*image/);
 });

@@ -27,7 +27,13 @@ export function placeInHeader(error: Error): string | undefined {
 
 function search(error: Error, files: Files, strip: Strip): string | undefined {
   for (const [path, source] of Object.entries(files).filter(([name]) => MODULE.test(name))) {
-    const code = compile(path, source, strip);
+    let code: string;
+    try {
+      code = compile(path, source, strip);
+    } catch {
+      // A project may have modules that the program never loads. The error of a loaded one has its place.
+      continue;
+    }
     const line =
       error instanceof SyntaxError ? lineOfSyntaxError(code) : lineOfImport(relative(error.message), path, code);
     if (line !== undefined) return `${path}:${line}`;

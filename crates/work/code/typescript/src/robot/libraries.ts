@@ -8,20 +8,19 @@ import { hash } from 'node:crypto';
 import { dirname, isAbsolute, join } from 'node:path';
 import { warn } from '../errors.ts';
 import type { Files } from '../protocol.ts';
+import { installerText, PROJECT_MARK } from './mark.ts';
+import { InstallError, installLibraries } from './npm.ts';
 
 const fs = process.getBuiltinModule('node:fs');
 
-const INPUTS = ['package.json', 'package-lock.json'];
 const PARTIAL = 'partial-npm-';
 const DAY_MS = 24 * 60 * 60 * 1000;
 const UNUSED_DAYS_MAX = 30;
 
-/** The libraries could not be installed. Another attempt may succeed. */
-class InstallError extends Error {}
-
 /** The `node_modules` of a program in the cache. A walled process gets none if an installer must run first. */
-export function cachedLibraries(files: Files, isProject: boolean, isWalled: boolean): string | undefined {
-  const identity = [process.version, process.platform, process.arch, ...INPUTS.map((name) => files[name])];
+export function cachedLibraries(files: Files, isWalled: boolean): string | undefined {
+  const isProject = PROJECT_MARK in files;
+  const identity = [process.version, process.platform, process.arch, installerText(files), files['package-lock.json']];
   if (isProject) identity.push('project');
   const folder = join(cacheFolder(), hash('sha256', JSON.stringify(identity)));
   if (isProject) {
@@ -85,10 +84,7 @@ function install(files: Files, folder: string): void {
   removeAbandoned(cache);
   const partial = fs.mkdtempSync(join(cache, PARTIAL));
   try {
-    for (const name of INPUTS) fs.writeFileSync(join(partial, name), files[name] ?? '');
-    const { npmrc } = JSON.parse(files['package.json'] ?? '{}') as { npmrc?: string };
-    if (npmrc !== undefined) fs.writeFileSync(join(partial, '.npmrc'), npmrc);
-    runNpm(partial);
+    installLibraries(files, partial);
     fs.renameSync(partial, folder);
   } catch (error) {
     // Another process may have been faster.
@@ -96,19 +92,6 @@ function install(files: Files, folder: string): void {
   } finally {
     fs.rmSync(partial, { recursive: true, force: true });
   }
-}
-
-function runNpm(cwd: string): void {
-  const { spawnSync } = process.getBuiltinModule('node:child_process');
-  const options = ['ci', '--no-audit', '--no-fund', '--no-update-notifier'];
-  const settings = { cwd, encoding: 'utf8', maxBuffer: 64 << 20 } as const;
-  // On Windows, npm is a batch file, which only a shell can start.
-  const { error, status, stdout, stderr } =
-    process.platform === 'win32'
-      ? spawnSync(`npm ${options.join(' ')}`, { ...settings, shell: true })
-      : spawnSync('npm', options, settings);
-  if (error) throw new InstallError(`cannot run npm: ${error.message}; install npm on the robot, or use an image`);
-  if (status !== 0) throw new InstallError(`\`npm ci\` cannot install the libraries:\n${stdout}${stderr}`);
 }
 
 /** Removes what killed processes have left. */

@@ -1,7 +1,7 @@
 // Writes a program to a private folder and imports it. Its modules are always ES modules, and their import of this
 // package leads to the copy that the robot has sent.
 
-import { registerHooks } from 'node:module';
+import { isBuiltin, registerHooks } from 'node:module';
 import { delimiter, dirname, join, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { UsageError } from '../errors.ts';
@@ -10,15 +10,13 @@ import { rejectionsReported } from '../runtime/scope.ts';
 import { setRoot } from '../runtime/traces.ts';
 import { type AnyWorkflow, defined } from '../workflow.ts';
 import { replaceEnums } from './enums.ts';
-import { candidates, localTarget } from './resolution.ts';
+import { installerManifest, type Mark, markOf, PROJECT_MARK } from './mark.ts';
+import { candidates, enclosingFolders, localTarget, resolveAlias, type Resolved } from './resolution.ts';
 
 const fs = process.getBuiltinModule('node:fs');
 
 /** The name under which users import this package. */
 export const PACKAGE_NAME = 'fleet-workflows';
-
-/** Marks a program that earlier releases could not pack. Other programs behave as they did there. */
-export const PROJECT_MARK = '.fleet-project.json';
 
 /** Matches the names of a program's modules. */
 export const MODULE = /\.m?[jt]s$/;
@@ -51,7 +49,7 @@ export function compile(path: string, source: string, strip: Strip): string {
 export async function install(files: Files): Promise<void> {
   if (!('package-lock.json' in files)) return;
   const { cachedLibraries } = await import('./libraries.ts');
-  cachedLibraries(files, PROJECT_MARK in files, false);
+  cachedLibraries(files, false);
 }
 
 /**
@@ -61,29 +59,35 @@ export async function install(files: Files): Promise<void> {
 export async function load(program: Program, strip: Strip): Promise<AnyWorkflow[] | undefined> {
   const { files, main, installs, isWalled = false } = program;
   if (process.platform === 'win32') (await import('./windows.ts')).checkNames(Object.keys(files));
-  const folder = writeFiles(files, isWalled);
+  const mark = markOf(files);
+  const { home = '.' } = mark;
+  const folder = writeFiles(files, mark, isWalled);
   setRoot(folder);
   if (!installs || 'package-lock.json' in files) {
     const { cachedLibraries, link, nearestLibraries } = await import('./libraries.ts');
-    const libraries = installs
-      ? cachedLibraries(files, PROJECT_MARK in files, isWalled)
-      : nearestLibraries(process.cwd());
+    const libraries = installs ? cachedLibraries(files, isWalled) : nearestLibraries(process.cwd());
     if (libraries === undefined && installs) return undefined;
 
     if (libraries !== undefined) link(libraries, join(folder, 'node_modules'));
-    // Child processes find the commands of the libraries. Only in a project do they hide those of the machine.
     if (libraries !== undefined && installs) {
-      const folders = [process.env.PATH, join(libraries, '.bin')].filter(Boolean);
-      process.env.PATH = (PROJECT_MARK in files ? folders.reverse() : folders).join(delimiter);
+      const librariesOf = (member: string): string => join(libraries, '..', member, 'node_modules');
+      for (const member of installerManifest(files).workspaces ?? []) {
+        fs.mkdirSync(join(folder, member), { recursive: true });
+        if (fs.existsSync(librariesOf(member))) link(librariesOf(member), join(folder, member, 'node_modules'));
+      }
+      // Child processes find the commands of the libraries. Only in a project do they hide those of the machine.
+      const commands = [...new Set([home, '.'])].map((member) => join(librariesOf(member), '.bin'));
+      const folders = PROJECT_MARK in files ? [...commands, process.env.PATH] : [process.env.PATH, ...commands];
+      process.env.PATH = folders.filter(Boolean).join(delimiter);
     }
   }
   if (isWalled) {
     // Windows ignores the mode of a folder, and could not delete a read-only file.
     if (process.platform !== 'win32') makeReadOnly(folder);
-    process.chdir(folder);
+    process.chdir(join(folder, home));
   }
 
-  serveModules(folder, files, strip);
+  serveModules(folder, files, mark, strip);
   const exported = await import(pathToFileURL(join(folder, main)).href).then(Object.values, async (error: unknown) => {
     throw (await import('./diagnosis.ts')).locateImportError(error, files, strip);
   });
@@ -94,7 +98,7 @@ export async function load(program: Program, strip: Strip): Promise<AnyWorkflow[
   );
 }
 
-function writeFiles(files: Files, isWalled: boolean): string {
+function writeFiles(files: Files, { binary = [], executable = [] }: Mark, isWalled: boolean): string {
   const parent =
     process.platform === 'win32' ? process.getBuiltinModule('node:os').tmpdir() : process.env.TMPDIR || '/tmp';
   const folder = fs.realpathSync(fs.mkdtempSync(join(parent, 'fleet-code-')));
@@ -104,7 +108,8 @@ function writeFiles(files: Files, isWalled: boolean): string {
     const target = join(folder, path);
     if (!target.startsWith(folder + sep)) throw new UsageError(`the file \`${path}\` is outside the program's folder`);
     fs.mkdirSync(dirname(target), { recursive: true });
-    fs.writeFileSync(target, text);
+    const mode = executable.includes(path) ? 0o777 : 0o666;
+    fs.writeFileSync(target, text, { mode, encoding: binary.includes(path) ? 'base64' : 'utf8' });
   }
   return folder;
 }
@@ -117,7 +122,7 @@ function makeReadOnly(path: string): void {
   fs.chmodSync(path, status.mode & 0o555);
 }
 
-function serveModules(folder: string, files: Files, strip: Strip): void {
+function serveModules(folder: string, files: Files, mark: Mark, strip: Strip): void {
   const root = pathToFileURL(`${folder}/`).href;
   const pathOf = (url = ''): string =>
     url.startsWith(root)
@@ -130,11 +135,13 @@ function serveModules(folder: string, files: Files, strip: Strip): void {
       if (specifier === PACKAGE_NAME) {
         return { url: new URL(entryFor(files[pathOf(context.parentURL)]), import.meta.url).href, shortCircuit: true };
       }
-      const file = impliedFile(specifier, pathOf(context.parentURL), files);
+      const importer = pathOf(context.parentURL);
+      const aliased = Object.hasOwn(files, importer) ? applyAliases(specifier, importer, files, mark) : undefined;
+      const file = aliased?.file ?? impliedFile(specifier, importer, files);
       if (file !== undefined) return { url: pathToFileURL(join(folder, file)).href, shortCircuit: true };
 
-      const resolved = next(specifier, context);
-      if (!resolved.url.startsWith(`${root}node_modules/`)) return resolved;
+      const resolved = next(aliased?.library ?? specifier, context);
+      if (!/(^|\/)node_modules\//.test(pathOf(resolved.url))) return resolved;
       // Node.js misses the link after any `stat` of a pipe. The exports of a CommonJS library are then undefined.
       return { ...resolved, url: pathToFileURL(fs.realpathSync.native(new URL(resolved.url))).href };
     },
@@ -152,6 +159,19 @@ function impliedFile(specifier: string, importer: string, files: Files): string 
   const target = Object.hasOwn(files, importer) ? localTarget(specifier, importer) : undefined;
   const file = target && candidates(target).find((name) => Object.hasOwn(files, name));
   return file === target ? undefined : file;
+}
+
+function applyAliases(specifier: string, importer: string, files: Files, { aliases }: Mark): Resolved | undefined {
+  if (aliases === undefined || isBuiltin(specifier) || /^(\.\.?(\/|$)|\/|file:|data:)/.test(specifier))
+    return undefined;
+  const scope = enclosingFolders(importer).find((folder) => Object.hasOwn(aliases, folder)) ?? '.';
+  const resolved = resolveAlias(specifier, scope, aliases[scope] ?? [], (path) => Object.hasOwn(files, path));
+  if (resolved?.alias.isPackage && resolved.file === undefined) {
+    throw new UsageError(
+      `cannot import \`${specifier}\`: the program has no such file of this package of the workspace`,
+    );
+  }
+  return resolved;
 }
 
 /** The client is large, so a module gets it only if it mentions one of its names. */

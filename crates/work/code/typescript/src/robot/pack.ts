@@ -1,21 +1,25 @@
-// Collects the files of a program without running it: the main file, the local modules that it imports, and what
-// the nearest `package.json` adds. An import that would fail on a robot is refused here.
+// Packs a program for robots. A deployed version never changes, so each program gets the simplest form that is
+// complete: only the files of its own folder, or else those of its project with `PROJECT_MARK`.
 
-import { existsSync, globSync, readFileSync, statSync } from 'node:fs';
-import { isBuiltin } from 'node:module';
-import { basename, dirname, join, posix, relative, resolve, sep } from 'node:path';
-import { UsageError, warn } from '../errors.ts';
+import { statSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { scopeOf } from '../project/aliases.ts';
+import { requireDecisions } from '../project/decisions.ts';
+import { isWithin, pathFrom, readContent } from '../project/disk.ts';
+import {
+  convertedInstallation,
+  hasNpmSettings,
+  hasOwnNpmLock,
+  type Installation,
+  reducedInstallation,
+  requireLinks,
+} from '../project/installation.ts';
+import { lockFileOf, managerOf } from '../project/managers.ts';
+import { Program } from '../project/program.ts';
 import type { Files } from '../protocol.ts';
-import { located, placeInHeader } from './diagnosis.ts';
-import { findImports } from './imports.ts';
-import { compile, MODULE, PACKAGE_NAME, PROJECT_MARK, type Strip } from './load.ts';
-import { asksForProject, lockedFiles, type Manifest, parseManifest, warnAboutLostSettings } from './manifest.ts';
-import { candidates, localTarget, sourceOf } from './resolution.ts';
-import { hasExactCase, storedName } from './windows.ts';
-
-const IS_WINDOWS = process.platform === 'win32';
-/** The CommonJS that `tsc` writes, which no robot can load. */
-const COMMON_JS = /^Object.defineProperty\(exports, "__esModule"/m;
+import { REACH } from './imports.ts';
+import { MODULE, type Strip } from './load.ts';
+import { type Mark, PROJECT_MARK } from './mark.ts';
 
 interface Packed {
   main: string;
@@ -25,148 +29,79 @@ interface Packed {
 
 /** The files of the program whose main file is at `path`. */
 export function pack(path: string, strip: Strip): Packed {
-  const folder = dirname(resolve(path));
-  const name = IS_WINDOWS ? storedName(folder, basename(path)) : basename(path);
-  if (!MODULE.test(name)) throw new UsageError(`the name of ${name} must end in .ts, .mts, .js or .mjs`);
-  if (!isFile(folder, name)) throw new UsageError(`there is no file ${path}`);
+  const program = new Program(path, strip);
+  const { workspace, home, packages, main } = program;
+  const isScript = fitsScript(program);
+  const folders = [...packages].map(({ folder }) => folder);
+  const isAtHome = [...program.files, ...folders].every((path) => isWithin(path, home.folder));
+  const top = isScript ? posix.dirname(main) : isAtHome ? home.folder : '.';
+  const hasManifest = isWithin(home.folder, top);
 
-  const root = projectRoot(folder) ?? folder;
-  if (!asksForProject(reader(root))) {
-    try {
-      return packScript(folder, name, strip);
-    } catch {
-      // The problem is reported if it remains in the project.
-    }
-  }
+  if (!isScript) requireLinks(workspace, [...packages]);
+  const installation = hasManifest ? installationOf(program, top, isScript) : undefined;
+  requireDecisions(program, JSON.stringify(installation ?? '').length);
 
-  const main = relative(root, join(folder, name)).replaceAll(sep, '/');
-  const manifest = { ...parseManifest(reader(root)('package.json')), isProject: true };
-  const files = { ...collect(root, main, manifest, strip), ...lockedFiles(manifest, reader(root)) };
-  return { main, files: { ...files, [PROJECT_MARK]: '{}' }, image: manifest.image };
-}
-
-/** Packs by the rules of earlier releases, because a deployed version never changes. */
-function packScript(folder: string, main: string, strip: Strip): Packed {
-  const manifest = parseManifest(reader(folder)('package.json'));
-  const locked = lockedFiles(manifest, reader(folder));
-  const files = { ...collect(folder, main, manifest, strip), ...locked };
-  if ('package.json' in locked) warnAboutLostSettings(manifest, npmrcOfScript(folder));
-  for (const name of Object.keys(files)) {
-    const source = sourceOf(name);
-    if (source === name || name === main || !isFile(folder, source)) continue;
-    const advice = `import ${source}, or set \`fleet.project\` to true in package.json, and deploy a new version`;
-    warn(`the program uses ${name}, which may be older than ${source}; ${advice}`);
-  }
-  return { main, files, image: manifest.image };
-}
-
-/** Earlier releases did not read this file, so it must not fail the packing. */
-function npmrcOfScript(folder: string): string | undefined {
-  try {
-    return reader(folder)('.npmrc');
-  } catch (error) {
-    warn(`robots ignore .npmrc, which cannot be read: ${(error as Error).message}`);
-    return undefined;
-  }
-}
-
-function reader(folder: string): (name: string) => string | undefined {
-  return (name) => (isFile(folder, name) ? readText(folder, name) : undefined);
-}
-
-function projectRoot(folder: string): string | undefined {
-  if (isFile(folder, 'package.json')) return folder;
-  return dirname(folder) === folder ? undefined : projectRoot(dirname(folder));
-}
-
-/** Reads `main`, the listed files, and all files that they import. */
-function collect(root: string, main: string, manifest: Manifest, strip: Strip): Files {
   const files: Files = {};
-  const names = new Set([main, ...manifest.files.flatMap((pattern) => listed(root, pattern))]);
-  const replaced = new Map<string, string>();
-  for (const name of names) {
-    files[name] = readText(root, name);
-    if (!MODULE.test(name)) continue;
-    const refusesEnums = !manifest.isProject && name.endsWith('ts');
-    const code = refusesEnums ? strip(files[name], name) : compileOrLocate(name, files[name], strip);
-    for (const { specifier, line } of findImports(code)) {
-      if (specifier === PACKAGE_NAME || isBuiltin(specifier)) continue;
-      const target = localTarget(specifier, name);
-      const file = target && manifest.isProject ? importedFile(root, target, name) : target;
-      const cause = file === undefined ? libraryObstacle(specifier, manifest) : fileObstacle(root, file);
-      if (cause) throw located(new UsageError(`cannot import \`${specifier}\`: ${cause}`), `${name}:${line}`);
-
-      if (file !== undefined) names.add(file);
-      if (target && file && file !== target) replaced.set(target, file);
-    }
+  const mark: Mark = {};
+  for (const path of program.files) {
+    const name = pathFrom(top, path);
+    const content = readContent(workspace.root, path);
+    files[name] = typeof content === 'string' ? content : content.toString('base64');
+    if (typeof content !== 'string') (mark.binary ??= []).push(name);
+    if (isCommand(program, path, content)) (mark.executable ??= []).push(name);
   }
-
-  // A robot would take the file with the exact name.
-  const twins = [...replaced].find(([target]) => names.has(target));
-  if (twins) throw new UsageError(`the program has both ${twins.join(' and ')}; remove or rename one of them`);
-  return files;
-}
-
-/** In TypeScript, `x.js` means `x.ts` even if both exist, because the output of `tsc` may be outdated. */
-function importedFile(root: string, target: string, importer: string): string {
-  const names = [...(importer.endsWith('ts') ? [sourceOf(target)] : []), ...candidates(target)];
-  return names.find((name) => isFile(root, name)) ?? target;
-}
-
-function compileOrLocate(name: string, source: string, strip: Strip): string {
-  try {
-    return compile(name, source, strip);
-  } catch (error) {
-    throw error instanceof Error ? located(error, placeInHeader(error) ?? `${name}:1`) : error;
+  if (installation) {
+    if ('package.json' in files) mark.installer = installation.manifest;
+    files['package.json'] ??= installation.manifest;
+    files['package-lock.json'] = installation.lock;
   }
+  if (top !== home.folder && hasManifest) mark.home = home.folder;
+  mark.aliases = storedAliases(program, top);
+
+  const text = JSON.stringify(mark);
+  if (!isScript || text !== '{}') files[PROJECT_MARK] = text;
+  return { main: pathFrom(top, main), files, image: hasManifest ? home.manifest.image : undefined };
 }
 
-function isFile(folder: string, name: string): boolean {
-  const path = join(folder, name);
-  return existsSync(path) && statSync(path).isFile() && (!IS_WINDOWS || hasExactCase(folder, name));
-}
+/** Whether the files in the folder of the main file are all that the program needs, with a plain lock file at most. */
+function fitsScript(program: Program): boolean {
+  const { workspace, home, main, reach, further, importsLibraries } = program;
+  if (!program.fitsItsFolder() || further.size > 0) return false;
+  if (reach === REACH.nothing) return true;
 
-function readText(folder: string, name: string): string {
-  const bytes = readFileSync(join(folder, name));
-  const text = bytes.toString();
-  if (!bytes.equals(Buffer.from(text))) throw new UsageError(`${name} is not UTF-8 text; convert it, or use an image`);
-  // A data file stays as it is.
-  return /\.(m?[jt]s|json)$/.test(name) ? text.replace(/^\uFEFF/, '') : text;
-}
-
-/** The files that match an entry of `fleet.files`. */
-function listed(folder: string, pattern: string): string[] {
-  const subject = `\`${pattern}\` in \`fleet.files\` of package.json`;
-  const outside = IS_WINDOWS ? /^([\\/]|\w:)|(^|[\\/])\.\.([\\/]|$)/ : /^\/|(^|\/)\.\.(\/|$)/;
-  if (outside.test(pattern)) throw new UsageError(`${subject} is outside the folder of the project`);
-  const exclude = (name: string): boolean => basename(name) === 'node_modules';
-  const names = globSync([pattern, posix.join(pattern, '**')], { cwd: folder, exclude }).filter((name) =>
-    isFile(folder, name),
-  );
-  if (names.length === 0) throw new UsageError(`${subject} matches no file`);
-  return names.map((name) => name.replaceAll('\\', '/')).sort();
-}
-
-function fileObstacle(folder: string, target: string): string | undefined {
-  if (/^\.\.(\/|$)/.test(target))
-    return 'it is outside the folder of the project, which has the nearest package.json, or else the main file';
-  if (target.split('/').includes('node_modules')) return 'import a library by its name';
-  if (/\.c[jt]s$/.test(target)) return 'local modules must be ES modules';
-  if (isFile(folder, target)) {
-    const isOutput = target.endsWith('.js') && isFile(folder, sourceOf(target));
-    return isOutput && COMMON_JS.test(readText(folder, target)) ? 'local modules must be ES modules' : undefined;
+  const { dependencies, files, image } = home.manifest;
+  const hasDependencies = Object.keys(dependencies).length > 0;
+  if (posix.dirname(main) !== home.folder) {
+    const mayUseLibraries = importsLibraries || (reach >= REACH.modules && hasDependencies);
+    return !mayUseLibraries && files.length === 0 && image === undefined;
   }
-  const stem = target.replace(MODULE, '').replace(/\/$/, '');
-  const similar = ['.ts', '.mts', '.js', '.mjs', '/index.ts']
-    .map((end) => stem + end)
-    .find((name) => isFile(folder, name));
-  return similar === undefined ? 'there is no such file' : `write the whole name of the file ${similar}`;
+  return image !== undefined || !hasDependencies || (installsWithOwnLock(program) && !hasNpmSettings(workspace));
 }
 
-function libraryObstacle(specifier: string, { libraries, image }: Manifest): string | undefined {
-  if (/^(\/|#|file:)/.test(specifier)) return 'import a local file by its relative path';
-  const name = specifier.split('/', specifier.startsWith('@') ? 2 : 1).join('/');
-  if (name === PACKAGE_NAME) return `a robot has only \`${PACKAGE_NAME}\`; keep tests in another file`;
-  if (image !== undefined || Object.hasOwn(libraries, name)) return undefined;
-  return `\`${name}\` is not in \`dependencies\`; run \`npm install ${name}\` in the project`;
+function installsWithOwnLock({ workspace, reach }: Program): boolean {
+  if (!hasOwnNpmLock(workspace)) return false;
+  return reach === REACH.nothing || lockFileOf(workspace, managerOf(workspace)) === 'package-lock.json';
+}
+
+function installationOf(program: Program, top: string, isScript: boolean): Installation | undefined {
+  const { workspace, home, packages, reach } = program;
+  if (home.manifest.image !== undefined) return undefined;
+  if (installsWithOwnLock(program)) return reducedInstallation(workspace, !isScript);
+  return reach === REACH.nothing ? undefined : convertedInstallation(workspace, [...packages], top);
+}
+
+/** Whether the program could start the file. Its content must say so too, because some drives mark every file. */
+function isCommand({ workspace, reach }: Program, path: string, content: string | Buffer): boolean {
+  const start = typeof content === 'string' ? content : content.toString('latin1', 0, 4);
+  if (reach === REACH.nothing || !(start.startsWith('#!') || start.startsWith('\x7fELF'))) return false;
+  return process.platform === 'win32' || (statSync(join(workspace.root, path)).mode & 0o100) !== 0;
+}
+
+/** The aliases of all modules, if the program uses one or may do so in a computed import. */
+function storedAliases(program: Program, top: string): Mark['aliases'] {
+  if (!program.usesAliases && program.reach < REACH.names) return undefined;
+  const modules = [...program.files].filter((path) => MODULE.test(path));
+  const scopes = [...new Set(modules.map((path) => scopeOf(program.workspace, path)))];
+  if (scopes.every((scope) => program.aliasesIn(scope).length === 0)) return undefined;
+  return Object.fromEntries(scopes.map((scope) => [pathFrom(top, scope), program.aliasesIn(scope)]));
 }

@@ -3,7 +3,16 @@
 
 import { Job } from '../job.ts';
 import { CANCELLED, Cancelled, JOB_CANCELLED, StepError, UsageError, warn } from '../errors.ts';
-import { type Attempt, type Kind, type Outcome, type Request, type Result, type Start, type Turn, WAITS } from '../protocol.ts';
+import {
+  type Attempt,
+  type Kind,
+  type Outcome,
+  type Request,
+  type Result,
+  type Start,
+  type Turn,
+  WAITS,
+} from '../protocol.ts';
 import { Callers } from '../requests.ts';
 import { Compensations, requireUndone } from '../saga.ts';
 import { type Json, toJson } from '../values.ts';

@@ -1,5 +1,6 @@
 // Takes the place of a robot: starts `boot.cjs` with the current sources, and exchanges messages with it.
 
+import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -57,6 +58,31 @@ export function folderWith(files: Record<string, string | Buffer>): string {
     writeFileSync(join(folder, name), content);
   }
   return folder;
+}
+
+/** A new folder with `files`, of which objects are written as JSON. */
+export function projectWith(files: Record<string, unknown>): string {
+  const asText = (value: unknown) =>
+    typeof value === 'string' || Buffer.isBuffer(value) ? value : JSON.stringify(value);
+  return folderWith(Object.fromEntries(Object.entries(files).map(([name, value]) => [name, asText(value)])));
+}
+
+/** A main file that has `top`, and whose only step returns the expression `result`. */
+export function mainWith(top: string, result: string): string {
+  return `import { workflow } from 'fleet-workflows'; ${top}
+    export const a = workflow('t/a', '1.0.0', (job) => job.step('s', async () => ${result}));`;
+}
+
+/** Packs such a main file, and returns the result of its step on a robot with a sandbox. */
+export async function resultOnRobot(t: TestContext, path: string, home = scratch): Promise<unknown> {
+  const { files, main, error } = await new Process(t).pack(path);
+  assert.equal(error, undefined);
+  if ('package-lock.json' in files) assert.equal((await new Process(t, { home }).install(files)).error, undefined);
+  const robot = new Process(t, { home });
+  assert.equal((await robot.load(files, { main, isWalled: true })).error, undefined);
+  await robot.start('a');
+  const ran = await robot.run('s');
+  return ran.error?.detail ?? ran.value;
 }
 
 export class Process {
