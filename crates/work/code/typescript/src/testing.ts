@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { JOB_CANCELLED, type Problem, StepError, warn } from './errors.ts';
+import { withPackedFiles } from './project/view.ts';
 import type { Failure, Notice, Outcome, Request, Result } from './protocol.ts';
 import { watchChance } from './runtime/determinism.ts';
 import { exceptionOf } from './runtime/exceptions.ts';
@@ -15,7 +16,7 @@ import { Execution } from './runtime/execution.ts';
 import { setRoot, titleOf } from './runtime/traces.ts';
 import { lengthMs } from './settings.ts';
 import { isRecord, type Json, type Stored, toJson } from './values.ts';
-import type { Workflow } from './workflow.ts';
+import type { AnyWorkflow, Workflow } from './workflow.ts';
 
 const ERRORS = 'https://serverlessworkflow.io/spec/1.0.0/errors/';
 const RUNTIME = { type: `${ERRORS}runtime`, status: 500 };
@@ -109,7 +110,7 @@ export async function run<I, O>(
   const execution = newExecution();
   if (cancelAt !== undefined) execution.requireCleanup('cancelAt');
   const robot = new Robot(execution, results, allowed);
-  const end = await robot.execute(cancelAt);
+  const end = await withPackedFiles(fileOf(workflow), folder, () => robot.execute(cancelAt));
   problems.forEach(refuse);
   if (cancelAt !== undefined && !robot.requests.has(cancelAt)) {
     refuse(`\`cancelAt\` is \`${cancelAt}\`, but the workflow has requested no step of this name`);
@@ -129,6 +130,11 @@ export async function run<I, O>(
     return execution.successor ? { ...ran, output: null as Stored<O>, nextInput: end.value } : ran;
   }
   throw new WorkflowFailed(robot.cause(end.error), requests, folder);
+}
+
+/** The path of the file that defines `workflow`. */
+function fileOf({ at }: AnyWorkflow): string {
+  return at.replace(/:\d+$/, '').replace(process.platform === 'win32' ? /^file:\/\/\// : /^file:\/\//, '');
 }
 
 function temporaryFolder(): string {
