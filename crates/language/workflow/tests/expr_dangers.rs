@@ -126,7 +126,11 @@ fn endless_expressions_fail_reproducibly() {
 fn endless_updates_of_earlier_versions_are_stopped() {
     for text in ["recurse(.) |= .", "repeat(.) |= .", "(.a | while(true; .)) = 1", "until(false; .) |= 1"] {
         begin_event();
-        let program = Program::compile(text, Names { variables: &[], interpreter: FIRST_EXACT - 1, rules: fleet_workflow::expr::ValueRules::Pasted }).unwrap();
+        let program = Program::compile(
+            text,
+            Names { variables: &[], interpreter: FIRST_EXACT - 1, rules: fleet_workflow::expr::ValueRules::Pasted },
+        )
+        .unwrap();
         let error = program.evaluate(&Val::from(json!({"a": [1]})), &|_| Val::Null, 0).unwrap_err();
         assert!(error.contains("updates are nested"), "{text}: {error}");
     }

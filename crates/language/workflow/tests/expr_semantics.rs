@@ -226,7 +226,10 @@ fn space_after_the_brace_marks_an_expression_in_a_command() {
 #[test]
 fn jobs_of_older_versions_keep_their_functions() {
     let result = |text: &str, interpreter: u32| {
-        let program = Program::compile(text, Names { variables: &[], interpreter, rules: fleet_workflow::expr::ValueRules::Pasted })?;
+        let program = Program::compile(
+            text,
+            Names { variables: &[], interpreter, rules: fleet_workflow::expr::ValueRules::Pasted },
+        )?;
         program.evaluate(&Val::from(json!({"a": [1, 2, 3]})), &|_| Val::Null, 0).map(|value| value.to_json())
     };
     for (text, older, newer) in [

@@ -13,7 +13,11 @@ const FIRST_EXACT: u32 = 10;
 const CASES: &str = include_str!("jq/corrections.tsv");
 
 fn outputs(program: &str, interpreter: u32) -> Result<Value, String> {
-    let program = Program::compile(&format!("[{program}]"), Names { variables: &[], interpreter, rules: fleet_workflow::expr::ValueRules::Pasted }).expect(program);
+    let program = Program::compile(
+        &format!("[{program}]"),
+        Names { variables: &[], interpreter, rules: fleet_workflow::expr::ValueRules::Pasted },
+    )
+    .expect(program);
     begin_event();
     program.evaluate(&Val::Null, &|_| Val::Null, 0).map(|value| value.to_json())
 }

@@ -2,15 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use fleet_workflow::dsl::call::code::{ANY_CHILD, CodeCall};
+use fleet_workflow::dsl::call::code::{ANY_CHILD, CodeCall, PROJECT_FILE};
 use fleet_workflow::dsl::call::state::{self, STATE};
 use fleet_workflow::dsl::tools::standard;
 use fleet_workflow::without_nulls;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
-
-/// The file that packing adds to a program which robots before version 0.5 would load without its project.
-const PROJECT_FILE: &str = ".fleet-project.json";
 
 /// A workflow function with its settings. The reader of the definition checks their values.
 #[derive(Debug, Deserialize)]

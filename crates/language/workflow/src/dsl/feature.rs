@@ -94,8 +94,8 @@ pub(crate) enum Feature {
     Values,
     /// `extraBody` of an agent, and `reportErrors` of its tools.
     AgentOptions,
-    /// Files of code that are not text.
-    BinaryFiles,
+    /// Binary files, aliases and workspaces in a project of code.
+    WholeProjects,
 }
 
 impl Feature {
@@ -135,7 +135,7 @@ impl Feature {
             | Self::NamedHosts
             | Self::Values
             | Self::AgentOptions
-            | Self::BinaryFiles => 11,
+            | Self::WholeProjects => 11,
         }
     }
 }

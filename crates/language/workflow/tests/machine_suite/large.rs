@@ -10,7 +10,8 @@ fn rows(count: usize) -> Val {
 
 fn evaluate(text: &str, input: &Val, interpreter: u32) -> Result<Value, String> {
     begin_event();
-    let program = Program::compile(text, Names { variables: &[], interpreter, rules: fleet_workflow::expr::ValueRules::Pasted })?;
+    let program =
+        Program::compile(text, Names { variables: &[], interpreter, rules: fleet_workflow::expr::ValueRules::Pasted })?;
     program.evaluate(input, &|_| Val::Null, 0).map(|value| value.to_json())
 }
 
@@ -44,7 +45,11 @@ fn large_value_may_be_a_part_of_an_object() {
     let input = Val::text("x".repeat(9_000_000));
     let scope = Scope { variable: &|_| Val::Null, secret: &|_| Err(String::new()), now_ms: 0 };
     for (interpreter, fits) in [(9, true), (8, false)] {
-        let text = Template::compile_text("${ . }", Names { variables: &[], interpreter, rules: fleet_workflow::expr::ValueRules::Pasted }).unwrap();
+        let text = Template::compile_text(
+            "${ . }",
+            Names { variables: &[], interpreter, rules: fleet_workflow::expr::ValueRules::Pasted },
+        )
+        .unwrap();
         let object = Template::Object(vec![("rows".to_owned(), Template::Array(vec![text]))]);
         assert_eq!(object.evaluate(&input, &scope).is_ok(), fits, "version {interpreter}");
     }

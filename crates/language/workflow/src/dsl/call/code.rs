@@ -15,6 +15,8 @@ use crate::dsl::tools::{STANDARD_SERVERS, ToolServer};
 use crate::dsl::value::{boolean, entries, list, text, word};
 use crate::source;
 
+/// The file that packing adds to a program which robots before version 0.5 would load without its project.
+pub const PROJECT_FILE: &str = ".fleet-project.json";
 /// The folder in which a program has the Base64 of its files that are not text.
 const BINARY_FOLDER: &str = ".fleet-binary/";
 
@@ -86,8 +88,11 @@ pub(super) fn read(place: &Place<'_>, reader: &mut Reader) -> Option<CodeCall> {
     }
     fields.finish(what, reader);
     let (main, files): (String, BTreeMap<String, String>) = (main?, files?.into_iter().collect());
-    if files.keys().any(|path| path.starts_with(BINARY_FOLDER)) {
-        reader.requires_interpreter(Feature::BinaryFiles);
+    // Earlier packages for TypeScript wrote nothing into that file.
+    let has_mark =
+        language == Some(CodeLanguage::TypeScript) && files.get(PROJECT_FILE).is_some_and(|mark| mark.trim() != "{}");
+    if has_mark || files.keys().any(|path| path.starts_with(BINARY_FOLDER)) {
+        reader.requires_interpreter(Feature::WholeProjects);
     }
     if !files.contains_key(&main) {
         reader.problem(place, format!("`files` must have the main file, `{main}`"));
