@@ -165,7 +165,13 @@ impl Interpreter {
 }
 
 impl ports::Interpreter for Interpreter {
-    fn begin(&self, job: JobId, definition: &[u8], _: u32, input: &[u8]) -> Result<Box<dyn JobMachine>, ErrorObject> {
+    fn begin(
+        &self,
+        job: JobId,
+        definition: &[u8],
+        _: fleet_core::JobRules,
+        input: &[u8],
+    ) -> Result<Box<dyn JobMachine>, ErrorObject> {
         let definition = String::from_utf8_lossy(definition);
         let input = serde_json::from_slice(input).expect("inputs of the simulation are JSON");
         Ok(Box::new(RunningMachine(self.machine(job, &definition, &input))))

@@ -10,10 +10,10 @@ use axum::http::{HeaderMap, StatusCode, header};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 use flate2::read::{MultiGzDecoder, ZlibDecoder};
 use fleet_core::media::{charset, essence};
 use fleet_http_server::hooks::HookRefusal;
+use fleet_text::Encoding;
 use futures_util::{FutureExt, stream};
 use percent_encoding::percent_decode;
 use serde_json::{Map, Value, json};
@@ -75,7 +75,7 @@ fn decompressed<'a>(coding: &str, body: &'a [u8], bytes_max: u64) -> Result<Cow<
         ("deflate", [_, ..]) => Box::new(ZlibDecoder::new(body)),
         // Some gateways decompress a body and leave the header. Some senders put a charset there.
         ("" | "identity" | "gzip" | "x-gzip", _) | (_, []) => return Ok(Cow::Borrowed(body)),
-        (other, _) if Encoding::for_label(other.as_bytes()).is_some() => return Ok(Cow::Borrowed(body)),
+        (other, _) if Encoding::named(other).is_some() => return Ok(Cow::Borrowed(body)),
         _ => {
             let message = "the `Content-Encoding` must be gzip or deflate";
             return Err(refused(StatusCode::UNSUPPORTED_MEDIA_TYPE, message));
@@ -100,17 +100,15 @@ fn json_value(what: &str, bytes: &[u8], label: Option<&str>) -> Result<Value, Ho
 
 /// `bytes` in the encoding of their byte-order mark, or else in that of `label`, or else in UTF-8.
 fn text(what: &str, bytes: &[u8], label: Option<&str>) -> Result<String, HookRefusal> {
-    let named = label.and_then(|label| Encoding::for_label_no_replacement(label.as_bytes()));
-    // Many libraries declare ISO-8859-1 or UTF-16 by default. Text in those is hardly ever UTF-8 without zeros by chance.
-    let may_be_default = |named: &'static Encoding| named.is_single_byte() || [UTF_16LE, UTF_16BE].contains(&named);
-    let named =
-        named.filter(|named| !may_be_default(named) || bytes.contains(&0) || std::str::from_utf8(bytes).is_err());
-    let (encoding, start) = Encoding::for_bom(bytes).unwrap_or((named.unwrap_or(UTF_8), 0));
-    let text = encoding.decode_without_bom_handling_and_without_replacement(&bytes[start..]);
-    text.map(Cow::into_owned).ok_or_else(|| {
+    let named = label.and_then(Encoding::named);
+    // The field of a form may have a zero byte.
+    let decoded = fleet_text::decode(bytes, Some(named.unwrap_or(Encoding::UTF_8)));
+    decoded.map(|(text, _)| text.into_owned()).map_err(|_| {
+        let encoding = Encoding::of_mark(bytes).map(|(marked, _)| marked).or(named).unwrap_or(Encoding::UTF_8);
         let advice =
             if named.is_none() { "; name its `charset`, or send it as a file of a multipart form" } else { "" };
-        refused(StatusCode::UNSUPPORTED_MEDIA_TYPE, format!("{what} is not text in {}{advice}", encoding.name()))
+        let message = format!("{what} is not text in {}{advice}", encoding.name().to_uppercase());
+        refused(StatusCode::UNSUPPORTED_MEDIA_TYPE, message)
     })
 }
 
@@ -135,8 +133,7 @@ pub(super) fn fields(what: &str, encoded: &[u8], label: Option<String>) -> Resul
     let own = pairs.iter().find(|(name, _)| !is_utf_8 && CHARSET_FIELDS.contains(&name.as_slice()));
     let label = label.or_else(|| own.map(|(_, label)| String::from_utf8_lossy(label).into_owned()));
     // Names and values are ASCII with escapes, so browsers use UTF-8 in place of UTF-16.
-    let label =
-        label.and_then(|label| Encoding::for_label(label.as_bytes())).map(|named| named.output_encoding().name());
+    let label = label.as_deref().filter(|label| Encoding::named(label).is_some_and(|named| !named.is_utf16()));
     for (name, value) in &pairs {
         add(&mut fields, text(what, name, label)?, text(what, value, label)?.into());
     }

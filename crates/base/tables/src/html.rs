@@ -51,7 +51,7 @@ pub(crate) fn declared_encoding(bytes: &[u8]) -> Option<String> {
     let head = &bytes[..bytes.len().min(HEAD_BYTES)];
     let value = head[find(head, "charset=")? + "charset=".len()..].iter().skip_while(|byte| b"\"' ".contains(byte));
     let label: String = value.take_while(|byte| !b"\"' ;/>".contains(byte)).map(|byte| char::from(*byte)).collect();
-    Encoding::named(&label).ok().filter(|encoding| !encoding.name().starts_with("utf")).map(Encoding::name)
+    Encoding::named(&label).filter(|encoding| !encoding.name().starts_with("utf")).map(Encoding::name)
 }
 
 /// The position of `wanted`, in any case.

@@ -67,7 +67,7 @@ pub fn read(bytes: &[u8], options: &Options) -> Result<Table, Error> {
     contained(|| {
         let mut grid = Grid::new(options)?;
         let wanted = options.sheet.as_deref();
-        let mut table = match Source::open(bytes, options)? {
+        match Source::open(bytes, options)? {
             Source::Workbook(mut book) => read_workbook(&mut book, grid, options),
             Source::Html(page, encoding) => {
                 let names = page.names();
@@ -77,11 +77,7 @@ pub fn read(bytes: &[u8], options: &Options) -> Result<Table, Error> {
                 grid.into_table(Table { format: Format::Html, sheet, encoding, ..Table::default() })
             }
             Source::Csv(csv) => read_csv(csv, grid, options),
-        }?;
-        if table.encoding.is_some() && options.encoding.is_none() && html::declared_encoding(bytes).is_none() {
-            table.warnings.extend(text::doubt(bytes));
         }
-        Ok(table)
     })
 }
 
@@ -99,7 +95,7 @@ pub fn sheet_names(bytes: &[u8]) -> Result<Vec<String>, Error> {
 /// If the file is damaged or too large.
 pub fn sheet_names_with(bytes: &[u8], options: &Options) -> Result<Vec<String>, Error> {
     // The names do not depend on the code page of a text.
-    let encoding = Encoding::assume(bytes).ok().map(Encoding::name);
+    let encoding = text::encoding_for_ascii(bytes).ok().map(Encoding::name);
     contained(|| {
         Ok(match Source::open(bytes, &Options { encoding, ..options.clone() })? {
             Source::Workbook(book) => book.names(),

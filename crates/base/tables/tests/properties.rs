@@ -1,7 +1,7 @@
 //! Random tables survive every way of saving them, and random bytes do no harm.
 
 use fleet_tables::csv::Csv;
-use fleet_tables::text::{Encoding, encode};
+use fleet_tables::text::{encode, named};
 use fleet_tables::{Options, read};
 use proptest::collection::vec;
 use proptest::prelude::{Strategy, any};
@@ -39,14 +39,14 @@ proptest! {
         let mut writer = builder.delimiter(separator).terminator(line_end).quote_style(quotes).from_writer(start.into_bytes());
         table.iter().try_for_each(|row| writer.write_record(row))?;
         let text = String::from_utf8(writer.into_inner()?)?;
-        let bytes = encode(&text, Encoding::named(label)?, Some(label), true)?;
+        let bytes = encode(&text, named(label)?, Some(label), true)?;
         prop_assert_eq!(rows(bytes, &detected()), json!(table));
     }
 
     #[test]
     fn protected_text_comes_back_and_is_no_formula(table in table(&["=", "+", "-", "@", "'", "1", "A", " ", ","])) {
         let cells: Vec<Vec<Value>> = table.iter().map(|row| row.iter().map(|text| json!(text)).collect()).collect();
-        let text = Csv::parse("", Encoding::UTF_8, &detected())?.format(&cells, false);
+        let text = Csv::parse("", fleet_tables::text::Encoding::UTF_8, &detected())?.format(&cells, false);
         prop_assert_eq!(rows(&text, &without_header()), json!(table));
         for record in ::csv::Reader::from_reader(text.as_bytes()).records() {
             for field in &record? {

@@ -3,7 +3,7 @@
 use std::io::{self, Cursor, Write};
 
 use fleet_tables::Options;
-use fleet_tables::text::{Encoding, encode};
+use fleet_tables::text::{encode, named};
 use serde_json::json;
 use zip::write::SimpleFileOptions;
 
@@ -178,7 +178,7 @@ fn parts_are_read_in_their_declared_encoding() {
             if name == "mimetype" {
                 return text.into_bytes();
             }
-            encode(&declared, Encoding::named(label).unwrap(), None, true).unwrap()
+            encode(&declared, named(label).unwrap(), None, true).unwrap()
         };
         let mut parts: Vec<_> = names.iter().map(|name| (name.as_str(), recoded(name))).collect();
         parts.push(("customXml/unused.xml", b"\xff\xfe<".to_vec()));

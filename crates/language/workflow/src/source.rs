@@ -223,7 +223,7 @@ fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, SyntaxError> {
     let text = text::decode(bytes).map_err(|error| SyntaxError {
         position: Position { line: saturate(error.line), column: saturate(error.column) },
         pointer: String::new(),
-        message: error.message.to_owned(),
+        message: format!("{}: save it as UTF-8", error.cause),
     })?;
     // A binary file may begin like UTF-16. But JSON and YAML have ASCII characters.
     let is_converted = matches!(text, Cow::Owned(_));

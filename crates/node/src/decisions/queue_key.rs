@@ -4,7 +4,6 @@ use fleet_core::Timestamp;
 use fleet_core::limits::REFERENCE_BYTES_MAX;
 use fleet_workflow::expr::template::to_text;
 use fleet_workflow::expr::{Names, Program, Val, begin_event, expression_body};
-use fleet_workflow::machine::INTERPRETER_VERSION;
 use serde_json::Value;
 
 /// Why a job has no key.

@@ -244,7 +244,7 @@ impl Interpreter for Workflows {
         let mut workflow = fleet_workflow::parse_definition(definition).unwrap().workflow;
         workflow.pin(rules.interpreter);
         let workflow = Arc::new(CompiledWorkflow::compile(Arc::new(workflow)).unwrap());
-        let context = JobContext { job_id: job.to_string(), runtime_version: version.to_string() };
+        let context = JobContext { job_id: job.to_string(), runtime_version: rules.interpreter.to_string() };
         Ok(Box::new(WorkflowMachine(Machine::start(workflow, context, &serde_json::Value::Null))))
     }
 }

@@ -87,6 +87,7 @@ impl Doctor {
         checks.push(own::actor_links(self.links.as_ref(), self.links_wanted, view, site.name()));
         checks.extend(sites::run(site, &self.other_sites, &self.catalogs, own_address));
         checks.extend(own::held_changes(&self.catalogs.catalog().held_back()));
+        checks.extend(own::earlier_workflows(&self.catalogs.catalog().workflows(None)));
         // Without the nodes, several of these checks pass because they find nothing.
         let nodes = site.nodes().unwrap_or_else(|error| {
             checks.push(Check::fail("nodes", error.to_string(), "Check the disk of the data directory."));

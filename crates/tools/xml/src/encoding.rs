@@ -29,7 +29,7 @@ pub(super) fn decode(bytes: &[u8], given: Option<&str>) -> Result<(String, Strin
 }
 
 pub(super) fn encode(text: &str, label: &str) -> Result<Vec<u8>, String> {
-    let encoded = text::Encoding::named(label).and_then(|encoding| text::encode(text, encoding, Some(label), true));
+    let encoded = text::named(label).and_then(|encoding| text::encode(text, encoding, Some(label), true));
     encoded.map_err(|error| error.explain(|_| None))
 }
 

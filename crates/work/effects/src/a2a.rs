@@ -20,6 +20,8 @@ use crate::secrets::Mask;
 const STREAMS: [&str; 2] = ["message/stream", "tasks/resubscribe"];
 /// Methods that send a message.
 const MESSAGES: [&str; 2] = ["message/send", "message/stream"];
+/// The states of a task that has ended without its result.
+const FAILURES: [&str; 3] = ["failed", "rejected", "canceled"];
 /// Id of the request.
 const CALL: u64 = 1;
 /// Errors of an agent that does not support version 0.3: unknown method, unsupported version.
@@ -27,8 +29,27 @@ const VERSION_ERRORS: [i64; 2] = [-32601, -32009];
 
 /// Runs `request` for the effect with this `key`. `mask` finds its secrets in the response.
 pub(crate) async fn call(http: &HttpClient, key: &str, request: &A2aRequest, mask: &Mask) -> Outcome {
-    let called = try_call(http, key, request, mask).await;
+    let called = try_call(http, key, request, mask).await.and_then(|result| check_task(request, result));
     called.map_or_else(|error| Outcome::Err(rpc::as_runtime(error)), Outcome::Ok)
+}
+
+/// Refuses the `result` of a message whose task has ended without success. A question about a task may have such a result.
+fn check_task(request: &A2aRequest, result: Value) -> Result<Value, ErrorObject> {
+    let events = result.as_array().map_or(std::slice::from_ref(&result), Vec::as_slice);
+    let status = events.iter().rev().find_map(|event| event.get("status")).unwrap_or(&Value::Null);
+    let state = status["state"].as_str().unwrap_or_default();
+    if !MESSAGES.contains(&request.method.as_str()) || !FAILURES.contains(&state) {
+        return Ok(result);
+    }
+
+    let parts = status["message"]["parts"].as_array().into_iter().flatten();
+    let reason: String = parts.filter_map(|part| part["text"].as_str()).flat_map(|text| [": ", text]).collect();
+    Err(ErrorObject::standard(
+        "runtime",
+        500,
+        "agent failed",
+        format!("the agent's task has the state `{state}`{reason}"),
+    ))
 }
 
 async fn try_call(http: &HttpClient, key: &str, request: &A2aRequest, mask: &Mask) -> Result<Value, ErrorObject> {

@@ -353,7 +353,11 @@ impl Effects {
                 while_allowed(context, deadline, read).await.map_or_else(Stop::report, EffectReport::of)
             }
             Effect::Grpc(request) => Box::pin(self.call_grpc(context, request, mask)).await,
-            Effect::Mcp(request) => Box::pin(self.call_tool_server(context, request, mask)).await,
+            Effect::Mcp(request) => {
+                let context = &context;
+                let call = |page| async move { self.call_tool_server(context.clone(), &page, mask).await };
+                Box::pin(crate::mcp::with_all_pages(request, call)).await
+            }
             Effect::Tool(request) => Box::pin(self.call_tool(context, request, mask)).await,
             Effect::Code(request) => Box::pin(self.inner.code.call(context, request, mask)).await,
             Effect::Log(line) => self.inner.processes.log(&context, line),

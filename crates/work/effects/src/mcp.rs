@@ -10,9 +10,11 @@
 //! of its own, which do not end with the lease, and drops the members of a result that it does not know.
 
 mod over_http;
+mod pages;
 mod remote_session;
 
 pub(crate) use over_http::Server;
+pub(crate) use pages::with_all_pages;
 pub(crate) use remote_session::RemoteSession;
 
 use fleet_tool_api::protocol::SESSIONLESS;

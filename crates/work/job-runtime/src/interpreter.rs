@@ -204,7 +204,7 @@ mod tests {
             "do": [{"a": {"set": {"sum": "${ . + 1 }"}}}]}"#;
         let port = InterpreterPort::default();
         for (input, is_restored) in [("1", true), ("{}", false)] {
-            let begin = || port.begin(JobId::default(), definition, 9, input.as_bytes()).expect("it is valid");
+            let begin = || port.begin(JobId::default(), definition, 9.into(), input.as_bytes()).expect("it is valid");
             let mut machine = begin();
             machine.apply(&Event::started(0));
             assert!(machine.take_expression_steps() > 0);

@@ -383,6 +383,11 @@ impl jaq_std::ValT for Val {
     }
 
     fn from_utf8_bytes(bytes: impl AsRef<[u8]> + Send + 'static) -> Self {
-        Self::from(String::from_utf8_lossy(bytes.as_ref()).into_owned())
+        let text = String::from_utf8_lossy(bytes.as_ref());
+        if matches!(text, std::borrow::Cow::Owned(_)) {
+            // This conversion cannot return an error. The mistake makes the next operation fail.
+            let _ = strict::refuse(strict::Mistake::NotText);
+        }
+        Self::from(text.into_owned())
     }
 }

@@ -48,6 +48,8 @@ pub(super) enum Mistake {
     /// `==` or `!=` between two missing members.
     NothingToCompare,
     NullInText,
+    /// Decoded bytes are not UTF-8.
+    NotText,
     /// An integer has lost digits.
     Rounded,
     SeveralResults,

@@ -60,6 +60,7 @@ fn mistake_fails_where_jq_goes_on() {
         (".order == .id", json!(true), &["compares two missing members"]),
         ("try (.net + .tax) catch 0", json!(100), &["`.tax` is missing"]),
         ("(.tax > 1)? // 7", json!(7), &["`.tax` is missing"]),
+        (r#""/w==" | @base64d"#, json!("\u{fffd}"), &["not text", "`saveTo`"]),
         ("9223372036854775807 + 1", json!(9_223_372_036_854_775_808.0), &["beyond 64 bits"]),
     ] {
         let message = value_of(expression, &input, Author::Strict).expect_err(expression);

@@ -13,7 +13,7 @@ use tokio::task::JoinHandle;
 use fleet_core::cache::Cache;
 use fleet_core::limits::OPEN_STEPS_WITHIN;
 use fleet_core::timing::{Timing, doubled};
-use fleet_core::{BootInstant, NodeId, SessionId, Timestamp};
+use fleet_core::{BootInstant, NodeId, SessionId};
 use fleet_replication::Solitude;
 use fleet_replication::command::{Next, Records};
 use fleet_store::record::{JournalRecord, NodeStanding, Payload, StopCause};

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use fleet_core::{Clock, NodeId, SystemClock, Timestamp};
 use fleet_membership::View;
 use fleet_node::actor_mesh::{Links, partners};
-use fleet_node::catalog::HeldChange;
+use fleet_node::catalog::{HeldChange, WorkflowRow};
 use fleet_protocol::check::Check;
 use fleet_protocol::identity::CertificateFacts;
 use fleet_protocol::tls::CertificateCell;
@@ -117,6 +117,22 @@ pub(super) fn held_changes(changes: &[HeldChange]) -> Option<Check> {
     let next_step = "Correct the wrong clock, and run `fleetctl site confirm-time` at its site. If that site made the \
                      changes, repeat `fleetctl workflow deploy` or `fleetctl workflow delete` there.";
     Some(Check::warn("catalog", detail, next_step))
+}
+
+/// The latest versions among `workflows` that an earlier release has deployed, and that are therefore not strict.
+pub(super) fn earlier_workflows(workflows: &[WorkflowRow]) -> Option<Check> {
+    let same_workflow = |one: &WorkflowRow, other: &WorkflowRow| {
+        (&one.name.namespace, &one.name.name) == (&other.name.namespace, &other.name.name)
+    };
+    let latest = workflows.chunk_by(same_workflow).map(|versions| &versions[0]);
+    let earlier: Vec<String> = latest.filter(|row| !row.is_recent).map(|row| row.name.to_string()).collect();
+    let named = earlier[..earlier.len().min(CHANGES_MAX)].join(", ");
+    let detail = format!(
+        "versions from a release up to 0.5.0 go on after a mistake, and fail for a value that needs encoding: {named} ({} in all)",
+        earlier.len()
+    );
+    let next_step = "Check each file with `fleetctl validate`, and deploy it as a new version.";
+    (!earlier.is_empty()).then(|| Check::warn("workflows", detail, next_step))
 }
 
 pub(super) fn free_space(store: &Store) -> Check {

@@ -59,7 +59,7 @@ pub(super) struct Read {
     skip_hidden_rows: bool,
     /// The character between the values of a text file. Default: detected.
     separator: Option<String>,
-    /// The encoding of a text file, such as windows-1252. Default: detected.
+    /// The encoding of a text file, such as windows-1252. Default: that of a byte order mark, or utf-8.
     encoding: Option<String>,
 }
 

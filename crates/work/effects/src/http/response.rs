@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 use fleet_core::Timestamp;
 use fleet_core::media::{charset, essence};
+use fleet_text::{DecodeError, Encoding};
 use fleet_workflow::expr::rounds_integer;
 use fleet_workflow::http_date;
 use fleet_workflow::machine::effect::HttpOutput;
@@ -72,18 +72,16 @@ impl HttpResponse {
         self
     }
 
-    /// The body as text. A byte-order mark has precedence over the `charset` of the content type, and that over an XML
-    /// declaration. Without any of them, text is UTF-8 or, if that is not valid, Windows-1252.
-    pub(crate) fn text(&self) -> Cow<'_, str> {
+    /// The body as text, in the encoding of its byte order mark, else in the one that it states, else in UTF-8.
+    fn exact_text(&self) -> Result<Cow<'_, str>, DecodeError> {
         let content_type = self.headers.get(CONTENT_TYPE).map(header_text).unwrap_or_default();
-        let label = charset(&content_type, &self.body);
-        let named = label.and_then(|label| Encoding::for_label_no_replacement(label.as_bytes()));
-        let default = if is_text(&essence(&content_type)) && std::str::from_utf8(&self.body).is_err() {
-            WINDOWS_1252
-        } else {
-            UTF_8
-        };
-        named.unwrap_or(default).decode(&self.body).0
+        let stated = charset(&content_type, &self.body).and_then(|label| Encoding::named(&label));
+        fleet_text::decode(&self.body, stated).map(|(text, _)| text)
+    }
+
+    /// The body for a message, or for a parser that will refuse what is not text.
+    pub(crate) fn text(&self) -> Cow<'_, str> {
+        self.exact_text().unwrap_or_else(|_| String::from_utf8_lossy(&self.body))
     }
 
     fn has_json(&self) -> bool {
@@ -195,7 +193,13 @@ pub(super) fn content(prepared: &Prepared, response: &HttpResponse) -> Result<Va
         return Ok(Value::Null);
     }
     check_encoding(prepared, &response.headers, ": set `output: raw` to get its bytes")?;
-    let text = response.text();
+    let text = response.exact_text().map_err(|error| {
+        invalid(format!(
+            "the response to {prepared} is {}; set `saveTo` in `metadata.fleet` of the task to keep it as a file, which \
+             `sendFile` can send and `files.read` can read with an `encoding`, or set `output: raw` for Base64",
+            error.cause
+        ))
+    })?;
     if !is_json {
         return Ok(Value::String(text.into_owned()));
     }
@@ -241,11 +245,6 @@ pub(super) fn header_text(value: &HeaderValue) -> Cow<'_, str> {
         Ok(text) => Cow::Borrowed(text),
         Err(_) => encoding_rs::mem::decode_latin1(value.as_bytes()),
     }
-}
-
-/// Whether a body with this media type, or without one, is text in some encoding.
-fn is_text(media_type: &str) -> bool {
-    media_type.is_empty() || media_type.starts_with("text/") || media_type.ends_with("xml") || is_json(media_type)
 }
 
 fn is_json(media_type: &str) -> bool {
@@ -335,10 +334,9 @@ mod tests {
             (Some("application/json"), utf16, json!({"a": 1})),
             (Some("application/json; charset=utf-8"), utf16, json!({"a": 1})),
             (Some("application/json; charset=ISO-8859-1"), b"\"\xe9\"", json!("é")),
-            (Some("application/json"), b"\"\xe9\"", json!("é")),
             (Some("application/json"), b"\xef\xbb\xbf\r\n", json!(null)),
             (Some("text/plain;CharSet=\"shift_jis\""), b"\x93\xfa\x96\x7b", json!("日本")),
-            (Some("text/csv"), b"M\xfcller;5\x80", json!("Müller;5€")),
+            (Some("text/html"), b"<meta charset=windows-1250>\xf2", json!("<meta charset=windows-1250>ň")),
             (Some("text/csv"), "Müller;5€".as_bytes(), json!("Müller;5€")),
             (Some("text/plain; charset=unknown"), b"a", json!("a")),
             (
@@ -346,9 +344,23 @@ mod tests {
                 b"<?xml version='1.0' encoding='windows-1251'?><a>\xcf</a>",
                 json!("<?xml version='1.0' encoding='windows-1251'?><a>П</a>"),
             ),
-            (Some("application/octet-stream"), b"\xff", json!("\u{fffd}")),
         ] {
             assert_eq!(read(content_type, body), Ok(expected), "{content_type:?} {body:?}");
+        }
+    }
+
+    #[test]
+    fn body_that_is_not_text_is_an_error() {
+        for (content_type, body) in [
+            (Some("application/pdf"), &b"%PDF-1.7\n%\xe2\xe3\xcf\xd3"[..]),
+            (Some("application/json"), b"\"\xe9\""),
+            (Some("text/csv"), b"M\xfcller"),
+            (Some("text/plain; charset=utf-8"), b"\xff"),
+            (None, b"a\0"),
+        ] {
+            let response = response(200, content_type, body);
+            let error = shape(&prepared(), &response, HttpOutput::Content, false, &Mask::default()).unwrap_err();
+            assert!(error.detail.unwrap().contains("`saveTo`"), "{content_type:?}");
         }
     }
 

@@ -37,7 +37,7 @@ pub(super) struct ReadFile {
     /// How to return the content. Default: text.
     #[serde(default)]
     format: Format,
-    /// The encoding, such as windows-1252. Default: detected.
+    /// The encoding, such as windows-1252. Default: that of a byte order mark, or utf-8.
     encoding: Option<String>,
 }
 
@@ -93,15 +93,13 @@ pub(super) fn read(ReadFile { path, format, encoding }: ReadFile) -> Result<Valu
         }
     };
     let result = json!({"content": content, "size": bytes.len(), "encoding": used.map(Encoding::name)});
-    let doubt = (used.is_some() && encoding.is_none()).then(|| text::doubt(&bytes)).flatten();
-    let result = crate::with_warnings(result, doubt.as_ref().map(super::table::warning));
     let advice = "pass the path to the next task, or read a table in parts with `readCsv`";
     if result.to_string().len() > CONTENT_BYTES_MAX { Err(exceeds(CONTENT_BYTES_MAX, advice)) } else { Ok(result) }
 }
 
 pub(super) fn write(WriteFile { path, content, format, encoding }: WriteFile) -> Result<Value, Failure> {
     let label = encoding.as_deref();
-    let encode = |text: &str| text::encode(text, label.map_or(Ok(Encoding::UTF_8), Encoding::named)?, label, true);
+    let encode = |text: &str| text::encode(text, label.map_or(Ok(Encoding::UTF_8), text::named)?, label, true);
     let encode = |text: &str| encode(text).map_err(|error| explain(&error));
     let bytes = match format.unwrap_or(if content.is_string() { Format::Text } else { Format::Json }) {
         Format::Text => encode(&cell_text(&content)),
@@ -121,14 +119,19 @@ pub(super) fn append(Append { path, content, encoding }: Append) -> Result<Value
     if disk::writable(&path)?.is_some() {
         disk::open(&path)?.take(SAMPLE_BYTES as u64).read_to_end(&mut sample).map_err(failed)?;
     }
-    if sample.len() == SAMPLE_BYTES {
+    if let Some((_, rest)) = Encoding::of_mark(&sample) {
+        sample.truncate(sample.len() - rest.len());
+    } else if sample.len() == SAMPLE_BYTES {
         // The sample may end within a character.
         sample.truncate(sample.iter().rposition(u8::is_ascii).map_or(SAMPLE_BYTES, |last| last + 1));
     }
     let (label, content) = (encoding.as_deref(), cell_text(&content));
     // ASCII is the same in all code pages.
-    let detect = if content.is_ascii() { Encoding::assume } else { Encoding::detect };
-    let encoding = label.map_or_else(|| detect(&sample), Encoding::named);
+    let encoding = match label {
+        Some(label) => text::named(label),
+        None if content.is_ascii() => text::encoding_for_ascii(&sample),
+        None => text::decode(&sample, None).map(|(_, encoding)| encoding),
+    };
     let bytes = encoding.and_then(|encoding| text::encode(&content, encoding, label, sample.is_empty()));
     let bytes = bytes.map_err(|error| refuse("write", &path, explain(&error)))?;
     disk::make_parent(&path)?;

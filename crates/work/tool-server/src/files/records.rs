@@ -25,7 +25,7 @@ pub(super) struct ReadCsv {
     first_row: Option<usize>,
     /// The character between values. Default: detected.
     separator: Option<String>,
-    /// The encoding, such as windows-1252. Default: detected.
+    /// The encoding, such as windows-1252. Default: that of a byte order mark, or utf-8.
     encoding: Option<String>,
     /// How many rows to skip below the header.
     #[serde(default)]
@@ -126,7 +126,7 @@ fn continued(existing: &[u8], arguments: WriteCsv) -> Result<Vec<u8>, String> {
     }
     let added = csv.format(&lines, formulas);
     if encoding.is_none() && !added.is_ascii() {
-        Encoding::detect(existing).map_err(|error| explain(&error))?;
+        text::decode(existing, None).map_err(|error| explain(&error))?;
     }
     let added = text::encode(&format!("{start}{added}"), csv.encoding, encoding.as_deref(), existing.is_empty());
     Ok([existing, &added.map_err(|error| explain(&error))?].concat())
@@ -134,7 +134,8 @@ fn continued(existing: &[u8], arguments: WriteCsv) -> Result<Vec<u8>, String> {
 
 /// Parses the file to continue. Its code page need not be certain as long as only ASCII is added.
 fn parse(bytes: &[u8], label: Option<&str>, separator: Option<String>, header: Option<bool>) -> Result<Csv, Error> {
-    let label = label.map_or_else(|| Encoding::assume(bytes).map(Encoding::name), |label| Ok(label.to_owned()))?;
+    let label =
+        label.map_or_else(|| text::encoding_for_ascii(bytes).map(Encoding::name), |label| Ok(label.to_owned()))?;
     let (text, encoding) = text::decode(bytes, Some(&label))?;
     Csv::parse(&text, encoding, &Options { separator, header, ..Options::default() })
 }

@@ -9,7 +9,6 @@ use fleet_protocol::pb::v1;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
 use fleet_store::record::{DEFAULT_QUEUE, QueueRules, Rate, Retries, RetryStart};
 use fleet_workflow::expr::{self, Names};
-use fleet_workflow::machine::INTERPRETER_VERSION;
 
 use crate::jobs::workflow_name;
 

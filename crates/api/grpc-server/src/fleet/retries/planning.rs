@@ -437,7 +437,7 @@ impl Planning<'_> {
         let planned = self.job(&pair, replay).await?;
         let journal = self.journal(&pair, planned);
         self.children.push(journal);
-        let key = EffectKey { job: parent.job.to_string(), path, earlier_runs: 0, interpreter };
+        let key = EffectKey { job: parent.job.to_string(), path, earlier_runs: 0, interpreter: rules.interpreter };
         Ok(Inherited { key, version: Some(found.spec.workflow.version) })
     }
 

@@ -6,7 +6,6 @@ use fleet_protocol::pb::v1;
 use fleet_store::record::Content;
 use fleet_store::record::poll::PollWatch;
 use fleet_workflow::expr::{self, Names};
-use fleet_workflow::machine::INTERPRETER_VERSION;
 
 use super::settings::{DAY_MS, check_every_ms, refused};
 use crate::fleet::FleetService;

@@ -159,6 +159,7 @@ impl Mistake {
             Self::NothingToCompare => "compares two missing members".to_owned(),
             Self::NullInText => "puts null into a text".to_owned(),
             Self::Rounded => "has a number beyond 64 bits, which keeps only about 16 digits".to_owned(),
+            Self::NotText => "decodes bytes that are not text".to_owned(),
             Self::SeveralResults => "has several results".to_owned(),
             Self::Condition(value) => format!("is a condition, but gives {}", crate::expr::paths::words(value)),
             Self::MissingParameter => "would leave its parameter out".to_owned(),
@@ -172,7 +173,7 @@ impl Mistake {
                 matches!(left, Val::Null) || matches!(right, Val::Null)
             }
             Self::NothingToCompare | Self::NullInText | Self::MissingParameter | Self::NothingExpected => true,
-            Self::Rounded | Self::SeveralResults | Self::Condition(_) => false,
+            Self::NotText | Self::Rounded | Self::SeveralResults | Self::Condition(_) => false,
         }
     }
 
@@ -189,6 +190,7 @@ impl Mistake {
     /// The next step, if no `null` is the cause.
     fn remedy(&self) -> &'static str {
         match self {
+            Self::NotText => "keep them in a file, as `saveTo` and `sendFile` of an HTTP call do",
             Self::Rounded => "send such a number as text",
             Self::SeveralResults => "write `[ … ]` for all of them, or `first( … )`",
             Self::Condition(_) => "it must give true or false, so compare the value with `==` or `!=`",

@@ -42,7 +42,7 @@ pub(super) struct DataFlags {
     /// Character between the values of CSV, or `tab` [default: detected]
     #[arg(long, value_name = "CHARACTER")]
     separator: Option<String>,
-    /// Encoding of text, such as windows-1252 [default: detected]
+    /// Encoding of text, such as windows-1252 [default: that of a byte order mark, or utf-8]
     #[arg(long, value_name = "NAME")]
     encoding: Option<String>,
     /// Sheet of a workbook [default: the first visible one]
