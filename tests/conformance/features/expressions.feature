@@ -31,11 +31,11 @@ Feature: Expressions
   Scenario: A text without the sign of an expression is a text
     Given a workflow with the tasks:
       """yaml
-      - look: { set: { plain: .n, dollar: $n, braces: '{ .n }' } }
+      - look: { set: { plain: n, dollar: $n, braces: '{ .n }' } }
       """
     And given the workflow input is: { n: 5 }
     When the workflow is executed
-    Then the workflow should complete with output: { plain: .n, dollar: $n, braces: '{ .n }' }
+    Then the workflow should complete with output: { plain: n, dollar: $n, braces: '{ .n }' }
 
   Scenario: Data that looks like an expression is data
     Given a workflow with the tasks:
@@ -48,10 +48,10 @@ Feature: Expressions
     Then the workflow should complete with output: { text: 'it is ${ 1 + 1 }' }
 
   @silent
-  Scenario: An expression that gives nothing gives null, and one that gives several its first
+  Scenario: An expression that gives nothing gives null, and `first` takes one of several
     Given a workflow with the tasks:
       """yaml
-      - look: { set: { none: '${ empty }', several: '${ .list[] }' } }
+      - look: { set: { none: '${ empty }', several: '${ first(.list[]) }' } }
       """
     And given the workflow input is: { list: [ 3, 4 ] }
     When the workflow is executed
@@ -175,8 +175,8 @@ Feature: Expressions
     Given a workflow with the tasks:
       """yaml
       - greet:
-          set: { name: .name }
+          set: { name: .name | length }
       """
     And given the workflow input is: { name: ada }
     When the workflow is executed
-    Then the workflow should complete with output: { name: .name }
+    Then the workflow should complete with output: { name: .name | length }

@@ -13,7 +13,7 @@ Feature: Calls over HTTP
     When the workflow is executed
     Then the workflow should complete with output: { path: /echo/7/a%20b%2Fc }
 
-  Scenario: A property that is missing stands for nothing
+  Scenario: A property that is empty stands for nothing
     Given a workflow with the tasks:
       """yaml
       - ask:
@@ -21,6 +21,7 @@ Feature: Calls over HTTP
           with: { method: get, endpoint: { uri: 'http://service.test/echo/x{none}y' } }
           output: { as: .path }
       """
+    And given the workflow input is: { none: '' }
     When the workflow is executed
     Then the workflow should complete with output: /echo/xy
 
@@ -51,7 +52,7 @@ Feature: Calls over HTTP
       """yaml
       - ask:
           call: http
-          with: { method: get, endpoint: '${ .base + "/echo/" + (.parts | join("/")) }' }
+          with: { method: get, endpoint: '${ .base + "/echo/" + (.parts | map(@uri) | join("/")) }' }
           output: { as: .path }
       """
     And given the workflow input is: { base: 'http://service.test', parts: [ a, b ] }

@@ -41,16 +41,16 @@ Feature: Conditions
     When the workflow is executed
     Then the workflow should complete with output: { got: 5 }
 
-  Scenario: Only false and null do not hold
+  Scenario: False and null do not hold
     Given a workflow with the tasks:
       """yaml
-      - zero: { if: .zero, set: '${ . + { a: 1 } }' }
-      - text: { if: .text, set: '${ . + { b: 1 } }' }
+      - zero: { if: .zero == 0, set: '${ . + { a: 1 } }' }
+      - text: { if: '.text != ""', set: '${ . + { b: 1 } }' }
       - nothing: { if: .nothing, set: '${ . + { c: 1 } }' }
       """
     And given the workflow input is: { zero: 0, text: '' }
     When the workflow is executed
-    Then the workflow should complete with output: { zero: 0, text: '', a: 1, b: 1 }
+    Then the workflow should complete with output: { zero: 0, text: '', a: 1 }
 
   Scenario: A condition sees the context
     Given a workflow with the tasks:

@@ -256,7 +256,7 @@ mod tests {
         let xml = b"<?xml version='1.0' encoding='ISO-8859-1'?><K\xf6ln/>";
         for (content_type, sent, expected) in [
             (latin.as_str(), b"city=K%F6ln".as_slice(), Ok(city.clone())),
-            (&latin, b"city=K%C3%B6ln", Ok(city.clone())),
+            (&latin, b"city=K%C3%B6ln", Ok(json!({ "city": "KÃ¶ln" }))),
             (FORM, b"charset=windows-1252&a=%80", Ok(json!({ "charset": "windows-1252", "a": "€" }))),
             (FORM, b"charset=gbk&a=%C3%B6", Ok(json!({ "charset": "gbk", "a": "ö" }))),
             (FORM, b"city=K%F6ln", Err(415)),

@@ -17,7 +17,9 @@ pub fn charset(content_type: &str, body: &[u8]) -> Option<String> {
         name.trim().eq_ignore_ascii_case("charset").then(|| value.trim().trim_matches(['"', '\'']).to_owned())
     });
     let of_page = || html_encoding(body).filter(|_| essence(content_type) == "text/html");
-    parameter.or_else(|| xml_encoding(body)).or_else(of_page)
+    // A declaration that can be read as ASCII is not in UTF-16, whatever it says.
+    let is_possible = |label: &String| !label.to_ascii_lowercase().starts_with("utf-16");
+    parameter.or_else(|| xml_encoding(body).or_else(of_page).filter(is_possible))
 }
 
 fn html_encoding(body: &[u8]) -> Option<String> {

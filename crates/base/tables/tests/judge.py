@@ -27,7 +27,9 @@ def write_csv() -> list[dict[str, object]]:
             writer.writerow(["id", *"abcd"[:width]])
             writer.writerows([row, *choices.choices([*VALUES, f"two{line_end}lines"], k=width)] for row in range(6))
         with path.open(encoding=encoding, newline="") as file:
-            files.append({"name": path.name, "rows": list(csv.reader(file, delimiter=separator))})
+            rows = list(csv.reader(file, delimiter=separator))
+        label = {"utf-16-le": "utf-16le", "cp1252": "cp1252"}.get(encoding)
+        files.append({"name": path.name, "rows": rows, "label": label})
     return files
 
 

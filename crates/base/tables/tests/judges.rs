@@ -58,7 +58,8 @@ fn files_of_python_give_the_rows_that_python_reads() {
     assert_eq!(files.as_array().unwrap().len(), 240);
     for file in files.as_array().unwrap() {
         let bytes = fs::read(folder.path().join(file["name"].as_str().unwrap())).unwrap();
-        assert_eq!(rows(bytes, &detected()), file["rows"], "{}", file["name"]);
+        let options = Options { encoding: file["label"].as_str().map(str::to_owned), ..detected() };
+        assert_eq!(rows(bytes, &options), file["rows"], "{}", file["name"]);
     }
 }
 

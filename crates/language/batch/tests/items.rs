@@ -375,7 +375,8 @@ fn long_csv_is_read_in_parts_without_a_change() {
     let mut data = b"sep=;\r\nid;note\r\n".to_vec();
     (0..ROWS).for_each(|id| data.extend(format!("{id};\"{}\"\r\n", note.replace('"', "\"\"")).bytes()));
     data.extend(b"last;M\xfcller aus K\xf6ln\r\n");
-    let items: Vec<_> = entries(&data, &options(), &Value::Null).unwrap().into_iter().map(Result::unwrap).collect();
+    let western = Options { encoding: Some("windows-1252".to_owned()), ..options() };
+    let items: Vec<_> = entries(&data, &western, &Value::Null).unwrap().into_iter().map(Result::unwrap).collect();
     let (last, others) = items.split_last().unwrap();
     assert_eq!((others.len() as u64, last.line, &last.input["note"]), (ROWS, 3 + 2 * ROWS, &json!("Müller aus Köln")));
     for (id, item) in (0..).zip(others) {

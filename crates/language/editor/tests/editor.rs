@@ -77,7 +77,7 @@ fn deleting_an_inserted_task_restores_every_byte() {
     for_each_task(|text, task| {
         for target in [Target::Before(task.pointer.clone()), Target::After(task.pointer.clone())] {
             let (new, added) = edited(text, &insert(target, "set:\n  a: 1"));
-            assert!(fleet_workflow::parse(new.as_bytes()).is_ok(), "{new}");
+            assert!(fleet_workflow::parse_without_advice(new.as_bytes()).is_ok(), "{new}");
             assert_eq!(edited(&new, &Edit::Delete(added)).0, text);
         }
     });
@@ -667,7 +667,7 @@ fn arguments_of_an_own_connector_are_rows() {
 fn picked_value_never_leads_to_another_address() {
     let text = with_new_task("http").replace("invalid/", "invalid/order-${ .id | values |= @uri }");
     assert!(matches!(dry(&text, &json!({"id": "/../a#b"}), "").end, End::Completed(_)));
-    assert!(format!("{:?}", dry(&text, &json!({}), "").end).contains("is empty or missing"));
+    assert!(format!("{:?}", dry(&text, &json!({}), "").end).contains("`.id` is missing"));
 }
 
 #[test]

@@ -23,7 +23,7 @@ mod interrupt;
 mod jaq;
 mod library;
 mod long_integers;
-pub(crate) mod markup;
+mod markup;
 mod meter;
 mod natives;
 mod occurrences;

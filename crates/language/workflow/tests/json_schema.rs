@@ -12,7 +12,7 @@ const MUTANTS_PER_DOCUMENT: usize = 30;
 /// Whether a schema can find `problem`. To the schema, the form of an approval is any object.
 fn is_about_keys(problem: &Problem) -> bool {
     let is_unknown = problem.message.starts_with("unknown key");
-    (is_unknown || problem.message.contains("` is missing"))
+    (is_unknown || problem.message.contains("` is missing") && !problem.message.contains("replaces the data"))
         && !problem.pointer.contains("/form")
         && !problem.message.starts_with("no `")
 }

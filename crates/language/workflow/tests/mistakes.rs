@@ -1,4 +1,4 @@
-//! Likely mistakes in valid files get warnings, and correct files get none. Errors show the correct form.
+//! Likely mistakes are refused or get warnings, and correct files get none. Errors show the correct form.
 
 use fleet_workflow::{Severity, parse, parse_definition, parse_without_advice};
 
@@ -24,27 +24,16 @@ fn error(rest: &str) -> String {
     parse(format!("{HEAD}{rest}").as_bytes()).expect_err(rest).remove(0).message
 }
 
+/// The only error in these tasks, as `pointer message`.
+fn refusal(tasks: &str) -> String {
+    let problems = parse(format!("{HEAD}do:\n{tasks}").as_bytes()).expect_err(tasks);
+    assert_eq!(problems.len(), 1, "{tasks}: {problems:?}");
+    format!("{} {}", problems[0].pointer, problems[0].message)
+}
+
 /// A loop over invoices with these tasks, one in each line.
 fn each(tasks: &str) -> String {
     format!("- each:\n    for: {{in: .invoices}}\n    do:\n    {}", tasks.replace('\n', "\n    "))
-}
-
-#[test]
-fn member_of_the_item_without_its_variable_is_warned_about() {
-    let approve =
-        |title: &str| format!("- approve: {{if: .amount > 1000, call: approval, with: {{title: '{title}'}}}}");
-    for tasks in [
-        // Another field has the correct form.
-        approve("Pay ${ $item.amount }?"),
-        // No field reads the item.
-        approve("Pay?"),
-        // The response replaces the input of the loop.
-        format!("{}\n{PAY}", approve("Pay ${ $item.id }?")),
-    ] {
-        let expected = "/do/0/each/do/0/approve/if `.amount` reads the output of the previous task, not the item of the \
-                        loop; did you mean `$item.amount`?";
-        assert_eq!(warning(&each(&tasks)), expected);
-    }
 }
 
 #[test]
@@ -68,11 +57,14 @@ fn correct_loops_get_no_warning() {
 }
 
 #[test]
-fn member_that_a_set_has_dropped_is_warned_about() {
+fn member_that_a_set_has_dropped_is_refused() {
     let read = "- b: {set: {to: '${ .customer }'}}";
-    let expected = "/do/2/b/set/to `.customer` is null here, because the output of `a` replaces the data; did you mean \
-                    `$workflow.input.customer`?";
-    assert_eq!(warning(&format!("- a: {{set: {{total: 1}}}}\n- pause: {{wait: PT1S}}\n{read}")), expected);
+    let expected = "/do/2/b/set/to `.customer` is missing here, because the output of `a` replaces the data; add it there, \
+                    or read it from a variable, as in `$workflow.input.customer`";
+    for test in [".customer == null", ".customer + [1]", "if .customer then .customer else 0 end", ".customer?"] {
+        assert_eq!(warnings(&format!("- first: {{set: {{total: 1}}}}\n{}", storing(test))), [""; 0], "{test}");
+    }
+    assert_eq!(refusal(&format!("- a: {{set: {{total: 1}}}}\n- pause: {{wait: PT1S}}\n{read}")), expected);
     for before in [
         "- a: {set: {customer: Ada}}",
         "- a: {set: '${ . + {total: 1} }'}",
@@ -85,7 +77,7 @@ fn member_that_a_set_has_dropped_is_warned_about() {
 }
 
 #[test]
-fn expressions_of_other_languages_are_warned_about() {
+fn expressions_of_other_languages_are_refused() {
     let ask = |title: &str| each(&format!("- ask: {{call: approval, with: {{title: '{title}'}}}}"));
     for (tasks, end) in [
         (
@@ -99,7 +91,7 @@ fn expressions_of_other_languages_are_warned_about() {
             "/do/0/a/if `=` assigns a value; write `==` to compare",
         ),
     ] {
-        assert!(warning(&tasks).ends_with(end), "{}", warning(&tasks));
+        assert!(refusal(&tasks).contains(end), "{}", refusal(&tasks));
     }
     for task in [
         "run: {shell: {command: 'docker ps --format \"{{.ID}} {{json .Names}}\"'}}",
@@ -204,7 +196,7 @@ fn syntax_errors_advise_quotes_around_expressions() {
 
 #[test]
 fn parse_without_advice_gives_the_same_workflow() {
-    let file = format!("{HEAD}do:\n- note: {{set: {{text: 'Booked {{{{ amount }}}}'}}}}");
+    let file = format!("{HEAD}do:\n- note: {{set: {{text: '${{ .items[] }}'}}}}");
     let (advised, plain) = (parse(file.as_bytes()).unwrap(), parse_without_advice(file.as_bytes()).unwrap());
     assert_eq!((advised.notes.len(), plain.notes.len()), (1, 0));
     assert_eq!(advised.workflow.source, plain.workflow.source);
@@ -222,11 +214,11 @@ fn long_expression_gets_the_same_warnings() {
     assert!(warning(&storing(&format!(".items[]{sum}"))).contains("several results"));
 
     let after_set = format!("- first: {{set: {{y: 1}}}}\n{}", storing(&format!(".total{sum}")));
-    assert!(warning(&after_set).contains("`.total` is null here"));
+    assert!(refusal(&after_set).contains("`.total` is missing here"));
 
-    let address = format!("${{ \"https://bank.example/\"{} }}", " + .id".repeat(60));
+    let address = format!("${{ [.base{}] | add }}", ", .id".repeat(60));
     let call = format!("- a: {{call: http, with: {{method: get, endpoint: '{address}'}}}}");
-    assert!(warning(&call).contains("are not checked"));
+    assert!(refusal(&call).contains("cannot encode them"));
 }
 
 #[test]
@@ -249,24 +241,14 @@ fn expression_with_several_results_is_warned_about() {
 }
 
 #[test]
-fn order_of_a_number_in_quotes_is_warned_about() {
-    let found = warning(&each("- large: {if: '${ $item.amount > \"1000\" }', set: {large: true}}"));
-    assert!(found.starts_with("/do/0/each/do/0/large/if `\"1000\"` is a text"), "{found}");
-
-    for expression in [".day > \"2026-01-01\"", ".day[:4] >= \"2026\"", ".code == \"1000\"", ".zip < \"01000\""] {
-        assert_eq!(warnings(&storing(expression)), [""; 0], "{expression}");
-    }
-}
-
-#[test]
-fn path_without_braces_in_data_is_warned_about() {
+fn path_without_braces_in_data_is_refused() {
     for (task, pointer) in [
         ("{call: http, with: {method: post, endpoint: 'http://h', body: {a: .amount}}}", "with/body/a"),
         ("{set: {a: 1}, output: {as: {a: .amount}}}", "output/as/a"),
         ("{set: {a: [.amount]}}", "set/a/0"),
     ] {
         let expected = format!("/do/0/a/{pointer} `.amount` is plain text here; write `${{ .amount }}` for its value");
-        assert_eq!(warning(&format!("- a: {task}")), expected);
+        assert!(refusal(&format!("- a: {task}")).starts_with(&expected), "{task}");
     }
     for task in [
         "{set: {ending: .pdf, folder: ./out, here: ., more: ...}}",
@@ -299,28 +281,17 @@ fn constant_credential_is_warned_about_but_not_shown() {
 }
 
 #[test]
-fn text_in_a_filter_that_is_a_pattern_is_warned_about() {
+fn text_in_a_filter_that_is_a_pattern_is_refused() {
     let listen =
         |subject: &str| format!("- a: {{listen: {{to: {{one: {{with: {{type: t, subject: '{subject}'}}}}}}}}}}");
-    let found = warning(&listen("south|7"));
+    let found = refusal(&listen("south|7"));
     assert!(
-        found.contains("subject `south|7` is a regular expression") && found.contains("`${ \"south|7\" }`"),
+        found.contains("subject `south|7` could be a text or a regular expression") && found.contains("`${ \"south|7\" }`"),
         "{found}"
     );
 
-    for subject in ["south-7", "^(south|north)$", "south.*", "${ \"south|7\" }"] {
+    for subject in ["south-7", "^(south|north)$", "^south.*$", "${ \"south|7\" }"] {
         assert_eq!(warnings(&listen(subject)), [""; 0], "{subject}");
-    }
-}
-
-#[test]
-fn address_with_unchecked_values_is_warned_about() {
-    let call = |address: &str| format!("- a: {{call: http, with: {{method: get, endpoint: '${{ {address} }}'}}}}");
-    for address in [".base + .path", "[.base, .id] | join(\"/\")", "if .a then \"http://h/\" + .id else .b end"] {
-        assert!(warning(&call(address)).contains("the values in this address are not checked"), "{address}");
-    }
-    for address in [".url", ".next // \"http://h/\"", "\"http://h/\" + .id", "\"http://h/\\(.id)\""] {
-        assert_eq!(warnings(&call(address)), [""; 0], "{address}");
     }
 }
 
@@ -393,12 +364,3 @@ fn pausing_listener_beside_another_is_warned_about() {
     }
 }
 
-#[test]
-fn unescaped_value_in_the_markup_of_a_mail_is_warned_about() {
-    for (html, is_warned) in [("<p>${ .note }</p>", true), ("<p>${ .note | @html }</p>", false), ("${ .page }", false)]
-    {
-        let found = warnings(&format!("- mail: {{call: email.send, with: {{html: '{html}'}}}}"));
-        let is_about_markup = |warning: &String| warning.starts_with("/do/0/mail/with/html a value could add markup");
-        assert_eq!(found.iter().any(is_about_markup), is_warned, "{html}");
-    }
-}

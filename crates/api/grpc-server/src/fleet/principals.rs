@@ -56,6 +56,13 @@ impl FleetService {
         Ok(())
     }
 
+    /// Gives `spec` the author that [`Self::admit`] would, for a preview. The rules of its workflow depend on that.
+    pub(super) async fn name_author(&self, spec: &mut JobSpec) -> Result<(), Error> {
+        let deployer = self.workflows.deployment(spec).await?.map(|row| self.workflows.author(&row));
+        spec.principal = self.principal(deployer.unwrap_or_else(|| self.sender_as_author(spec)));
+        Ok(())
+    }
+
     /// Checks that the sender may choose another input for the definition of `spec`. Nobody has reviewed what a definition
     /// that is not deployed does with its input.
     pub(super) async fn admit_input(&self, spec: &JobSpec) -> Result<(), Error> {

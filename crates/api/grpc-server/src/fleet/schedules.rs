@@ -522,8 +522,7 @@ fn put_command(
 /// Whether `request` with `spec` repeats the creation or deployment of a schedule with `known`, which then keeps its
 /// principal.
 fn is_repeat(request: &v1::PutScheduleRequest, known: &JobSpec, spec: &JobSpec) -> bool {
-    let rights =
-        |spec: &JobSpec| spec.principal.recorded().map(|principal| (principal.may_use_secrets, principal.is_of_team));
+    let rights = |spec: &JobSpec| spec.principal.recorded().map(|_| spec.principal.author());
     known.definition == spec.definition && (request.create || request.deployed && rights(known) == rights(spec))
 }
 

@@ -41,6 +41,11 @@ impl Expr {
         Self::jq(format!("{} | {filter}", self.program()))
     }
 
+    /// This value for a place that must not encode its parts, because the converter does that as the original program did.
+    pub(crate) fn raw(self) -> Self {
+        if self.constant().is_some() { self } else { self.pipe("raw") }
+    }
+
     /// The value as text.
     pub(crate) fn text(self) -> Self {
         match &self {

@@ -14,10 +14,10 @@ fn checksum(text: &str) -> u32 {
 }
 
 /// Release 0.6.0 has added these settings to every file.
-fn remove_rules_for_repetition(document: &mut Value) {
+fn remove_new_settings(document: &mut Value) {
     let settings = document["metadata"]["fleet"].as_object_mut().expect("an object");
-    let rules = ["onLost", "repeat", "catchLost"].map(|name| settings.shift_remove(name));
-    assert_eq!(rules, [Some("retry".into()), Some("all".into()), Some(true.into())]);
+    let rules = ["onLost", "repeat", "catchLost", "strict"].map(|name| settings.shift_remove(name));
+    assert_eq!(rules, [Some("retry".into()), Some("all".into()), Some(true.into()), Some(false.into())]);
     if settings.is_empty() {
         document.as_object_mut().expect("an object").shift_remove("metadata");
     }
@@ -30,8 +30,8 @@ fn unchanged_file_converts_to_the_text_of_the_release() {
         let (nodes, edges, expected): (Value, String, u32) = serde_json::from_str(line).expect("a case");
         let converted = fleet_import::convert(graph(nodes, &edges).to_string().as_bytes()).expect("a known format");
         let mut converted = converted.expect("a valid file");
-        remove_rules_for_repetition(&mut converted.workflow["document"]);
-        let yaml = converted.yaml();
+        remove_new_settings(&mut converted.workflow["document"]);
+        let yaml = converted.yaml().replace(" | raw", "");
         assert_eq!(checksum(&yaml), expected, "{line}\n{yaml}");
     }
 }

@@ -221,10 +221,7 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
         read_on_lost(place, reader)
     });
     let tries = TryRules::read(&mut fields, reader);
-    let is_strict = fields.optional("strict", reader, |place, reader| {
-        reader.requires_interpreter(Feature::Values);
-        boolean(place, reader)
-    });
+    let is_strict = fields.optional("strict", reader, read_strict);
     fields.finish(what, reader);
     Some(FleetSettings {
         tags,
@@ -246,6 +243,11 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
         tries,
         is_lenient: is_strict == Some(false),
     })
+}
+
+fn read_strict(place: &Place<'_>, reader: &mut Reader) -> Option<bool> {
+    reader.requires_interpreter(Feature::Values);
+    boolean(place, reader)
 }
 
 fn read_host(place: &Place<'_>, reader: &mut Reader) -> Option<String> {

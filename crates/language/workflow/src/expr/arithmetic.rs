@@ -99,7 +99,7 @@ impl Mul for Val {
     }
 }
 
-fn repeat(text: &str, times: f64) -> ValR {
+pub(super) fn repeat(text: &str, times: f64) -> ValR {
     if times.is_nan() || times <= 0.0 {
         return Ok(Val::Null);
     }

@@ -45,6 +45,8 @@ pub(super) struct Instrument<'s> {
     /// Whether each term first passes through [`rewrite`].
     is_exact: bool,
     locals: Vec<Local<'s>>,
+    /// The comparisons and the conditions of `if` around the term that is being read.
+    comparisons: usize,
     /// Called functions that the term does not define itself.
     pub(super) called: BTreeSet<Name<'s>>,
     /// Variables that are read, including `$`. Variables bound by the term itself may be among them.
@@ -86,6 +88,7 @@ impl<'s> Instrument<'s> {
             origin,
             is_exact,
             locals: Vec::new(),
+            comparisons: 0,
             called: BTreeSet::new(),
             variables: BTreeSet::new(),
             recursive: false,
@@ -135,6 +138,9 @@ impl<'s> Instrument<'s> {
                 let (inner, height) = self.boxed(*inner, depth)?;
                 (Term::Neg(inner), height)
             }
+            Term::BinOp(left, operator @ BinaryOp::Cmp(_), right) => {
+                self.comparing(|this| this.operation(*left, operator, *right, depth))?
+            }
             Term::BinOp(left, operator, right) => self.operation(*left, operator, *right, depth)?,
             Term::Label(name, inner) => {
                 let (inner, height) = self.boxed(*inner, depth)?;
@@ -152,12 +158,19 @@ impl<'s> Instrument<'s> {
             Term::Call(name, arguments) => self.call(name, arguments, depth)?,
             Term::Path(head, path) => self.path(*head, path, depth)?,
         };
-        let term = if self.origin == Origin::StrictAuthor { strict::checked(term, &mut self.called) } else { term };
+        let term = if self.origin == Origin::StrictAuthor { strict::checked(term, self.comparisons > 0, &mut self.called) } else { term };
         // Called functions count with the height of their bodies, because this limit protects the stack.
         if depth + height > NESTING_MAX {
             return Err(too_deep());
         }
         Ok((term, height + 1))
+    }
+
+    fn comparing(&mut self, read: impl FnOnce(&mut Self) -> Rewritten<'s>) -> Rewritten<'s> {
+        self.comparisons += 1;
+        let rewritten = read(self);
+        self.comparisons -= 1;
+        rewritten
     }
 
     fn text(
@@ -278,7 +291,7 @@ impl<'s> Instrument<'s> {
         for (index, (condition, branch)) in branches.into_iter().enumerate() {
             // Each `elif` is nested in the previous one.
             let depth = depth + index;
-            let (condition, condition_height) = self.repeated(condition, depth)?;
+            let (condition, condition_height) = self.comparing(|this| this.repeated(condition, depth))?;
             let (branch, branch_height) = self.repeated(branch, depth)?;
             highest = highest.max(condition_height).max(branch_height);
             rewritten.push((condition, branch));

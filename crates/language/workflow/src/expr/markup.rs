@@ -1,8 +1,7 @@
-//! Whether data can pass an expression that builds its own markup without being escaped, judged by the syntax alone.
+//! Whether data can pass an expression that builds its own markup or address without being escaped, judged by the syntax alone.
 
 use jaq_core::load::parse::{BinaryOp, Pattern, Term};
 
-use super::program::inspect;
 use super::results::children;
 
 /// Functions and formats whose result has no special characters from their input.
@@ -12,9 +11,9 @@ const SAFE_FUNCTIONS: [&str; 18] = [
     "round", "strftime", "todate", "tonumber", "true",
 ];
 
-/// Whether the valid `expression` may give data that it has not escaped.
-pub(crate) fn has_raw_data(expression: &str) -> bool {
-    inspect(expression, |term| is_raw(term, true, &["$secrets"])) == Some(true)
+/// Whether `term` may give data that it has not escaped.
+pub(super) fn has_raw_data(term: &Term<&str>) -> bool {
+    is_raw(term, true, &["$secrets"])
 }
 
 /// Whether the result of `term` may have data that has passed no safe function.
@@ -46,6 +45,7 @@ fn is_raw(term: &Term<&str>, is_input_raw: bool, safe_variables: &[&str]) -> boo
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::expr::program::inspect;
 
     #[test]
     fn every_inserted_value_needs_its_own_escape() {
@@ -60,7 +60,7 @@ mod tests {
             ("{x} | tojson", "now | todate"),
             (".", ". | as_html_table"),
         ] {
-            assert_eq!([raw, escaped].map(has_raw_data), [true, false], "{raw}");
+            assert_eq!([raw, escaped].map(|text| inspect(text, has_raw_data)), [Some(true), Some(false)], "{raw}");
         }
     }
 }

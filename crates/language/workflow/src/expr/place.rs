@@ -3,7 +3,7 @@
 //! A [`Composition`] keeps the author's text apart from the values. Each kind of place reads that text to learn where a value
 //! stands, and encodes it for that position. A value that its position cannot hold fails the task before it acts.
 //!
-//! An expression that ends with `raw` is inserted as it is. One that ends with the place's own format, such as `@uri`, is not encoded
+//! The literals of an expression are the author's text too. An expression that ends with `raw` is inserted as it is. One that ends with the place's own format, such as `@uri`, is not encoded
 //! twice. A secret is inserted as it is, except in a command.
 
 mod address;
@@ -56,8 +56,9 @@ impl Place {
 }
 
 /// How an expression has prepared its value.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Format {
+    #[default]
     None,
     /// The text is the author's own: a literal, or the result of `raw`.
     Raw,
@@ -67,6 +68,10 @@ pub(crate) enum Format {
     Uri,
     Json,
     Html,
+    /// It has encoded some of its values for an address, but not all.
+    PartlyUri,
+    /// It has tags or escapes of its own, and also data that is not escaped.
+    PartlyHtml,
     /// A line of CSV or TSV.
     Row,
 }
@@ -130,6 +135,14 @@ fn check_earlier(rules: ValueRules, was_code: bool) -> Result<(), Unfit> {
     Ok(())
 }
 
+/// Refuses an expression that has encoded only some of its values with `format`: Fleet cannot tell which. The text of an earlier
+/// release stays as it was.
+fn check_partly_encoded(rules: ValueRules, format: &str) -> Result<(), Unfit> {
+    (rules == ValueRules::Checked).ok_or_else(|| {
+        format!("mixes encoded text with data that is not; write each value as in `(.name | {format})`, or end with `| raw`")
+    })
+}
+
 /// Whether `text` has no character with a meaning in a usual language.
 fn is_inert(text: &str) -> bool {
     text.chars().all(|letter| letter.is_alphanumeric() || "_-+.,:/@".contains(letter))
@@ -153,10 +166,11 @@ impl Composition {
 
         let mut pieces = Vec::with_capacity(parts.len());
         for part in parts {
-            let has_base = pieces.is_empty() && matches!(place, Some(Place::Address | Place::Path));
+            // Elsewhere, a sum without a literal may be a number.
+            let is_text = place == Some(Place::Address) && pieces.is_empty() || place == Some(Place::Path) && parts.len() == 1;
             pieces.push(match *part {
                 Part::Literal(text) => Piece::Literal(text.to_owned()),
-                Part::Expression(body) => Piece::compile(body, names, parts.len() == 1 || has_base, place)?,
+                Part::Expression(body) => Piece::compile(body, names, is_text)?,
             });
         }
         let is_one_value = matches!(pieces.as_slice(), [Piece::Value(..)]);
@@ -183,7 +197,7 @@ impl Composition {
             (_, Place::Form) => text::form(&segments, self.rules)?,
             (_, Place::Markup) => markup::assemble(&segments, self.rules)?,
             (_, Place::Plain) => segments.iter().map(Segment::text).collect(),
-            (_, Place::Code) => text::code(&segments)?,
+            (_, Place::Code) => text::code(&segments, self.rules)?,
         };
         meter::add_assembled(text.len() as u64);
         Ok(Val::text(text))
@@ -222,20 +236,16 @@ impl Composition {
 }
 
 impl Piece {
-    /// The piece of an expression. One that `is_whole` text or its base keeps its own literals. Any other is one value.
-    fn compile(body: &str, names: Names<'_>, is_whole: bool, place: Option<Place>) -> Result<Self, String> {
+    /// The piece of an expression. If it `is_text` for certain, each `+` joins texts.
+    fn compile(body: &str, names: Names<'_>, is_text: bool) -> Result<Self, String> {
         let shape = shape_of(body);
-        if is_whole && shape.has_literals {
-            let reshape = if place == Some(Place::Markup) { joins::in_parts_of_markup } else { joins::in_parts };
+        if shape.has_literals || is_text && shape.is_sum {
+            let reshape = if is_text { joins::in_parts_of_text } else { joins::in_parts };
             return Program::compile_reshaped(body, names, reshape).map(Self::Joined);
         }
 
         let program = Program::compile(body, names)?;
-        let format = match shape.format {
-            _ if program.secret().is_some() => Format::Secret,
-            Format::None if place == Some(Place::Markup) && shape.builds_markup => Format::Html,
-            format => format,
-        };
+        let format = if program.secret().is_some() { Format::Secret } else { shape.format };
         Ok(Self::Value(program, format))
     }
 }

@@ -53,6 +53,8 @@ pub struct Program {
     pub(super) is_exact: bool,
     /// Whether it refuses mistakes.
     is_strict: bool,
+    /// Whether it only selects a part of a value.
+    is_path: bool,
 }
 
 enum Code {
@@ -95,14 +97,15 @@ impl Program {
             term = parse(text, rewrite::mark_remainders)?;
         }
 
-        let term = reshape(term);
+        let is_strict = names.rules == ValueRules::Strict;
+        let is_path = matches!(term, Term::Path(..));
+        let term = reshape(if is_strict { strict::with_checked_conditions(term) } else { term });
         let (code, interpreter) = match keys_of(&term, names.variables) {
             Some(code) => (code, 1),
             None => compile_filter(text, term, names)?,
         };
         let takes_large_data = Semantics::of(names.interpreter).large_data;
-        let is_strict = names.rules == ValueRules::Strict;
-        Ok(Self { text: text.to_owned(), code, interpreter, takes_large_data, is_exact, is_strict })
+        Ok(Self { text: text.to_owned(), code, interpreter, takes_large_data, is_exact, is_strict, is_path })
     }
 
     /// An expression that contains only the secret at `keys`.
@@ -114,6 +117,7 @@ impl Program {
             takes_large_data: false,
             is_exact: false,
             is_strict: false,
+            is_path: true,
         }
     }
 
@@ -202,7 +206,7 @@ struct Evaluated {
 impl Evaluation<'_> {
     /// Runs on this thread, with these `values` of the variables.
     fn run(&self, values: Vec<Val>) -> Evaluated {
-        let Program { is_exact, is_strict, .. } = *self.program;
+        let Program { is_exact, is_strict, is_path, .. } = *self.program;
         meter::begin(self.now_ms, self.budget, is_exact);
         let failed = |message| (Err(message), meter::Usage::default());
         let work = || contained(|| run(self.filter, self.input, values), failed);
@@ -210,7 +214,10 @@ impl Evaluation<'_> {
 
         let has_stopped = meter::reached() == Some(Limit::Mistake);
         let mistake = match &result {
-            Ok(value) => self.demand.mistake(value, false).filter(|_| is_strict),
+            Ok(value) => {
+                let is_missing = is_path && self.demand == Demand::Parameter && matches!(value, Val::Null);
+                self.demand.mistake(value, is_missing).filter(|_| is_strict)
+            }
             Err(message) => noted.filter(|_| has_stopped || message.starts_with("cannot calculate")),
         };
         if has_stopped {

@@ -21,7 +21,7 @@ use jaq_core::path::{Opt, Part, Path};
 pub(crate) use self::explanation::DATA_SOURCE;
 pub use self::explanation::member_path;
 pub(super) use self::explanation::{Lookups, explain, note_null};
-use super::arithmetic::{Error, ValR};
+use super::arithmetic::{Error, ValR, repeat};
 use super::long_integers::is_beyond_integers;
 use super::meter::{self, Limit};
 use super::natives::Kind;
@@ -34,6 +34,11 @@ type Tree<'s> = Term<&'s str>;
 pub(super) const FOR_TEXT: &str = "text!";
 /// The same for the items of a list.
 const ITEMS_FOR_TEXT: &str = "texts!";
+
+/// The function for `*` on a literal text.
+const REPEAT: &str = "*!";
+/// The function that passes on an operand of a condition.
+const FOR_CONDITION: &str = "condition!";
 
 /// The functions that turn their input into text, and would write `null`.
 const TEXT_FUNCTIONS: [&str; 7] = ["tostring", "@text", "@uri", "@sh", "@html", "@base64", "@base64d"];
@@ -152,7 +157,9 @@ fn have_one_type(left: &Val, right: &Val) -> bool {
 }
 
 /// `term` with the checks of its top. The terms inside it already have theirs. `called` gets the functions that this adds.
-pub(super) fn checked<'s>(term: Tree<'s>, called: &mut BTreeSet<(&'s str, usize)>) -> Tree<'s> {
+///
+/// A text that `is_compared` goes nowhere, so it may be made of `null`.
+pub(super) fn checked<'s>(term: Tree<'s>, is_compared: bool, called: &mut BTreeSet<(&'s str, usize)>) -> Tree<'s> {
     let mut call = |name: &'s str, arguments: Vec<Tree<'s>>| {
         called.insert((name, arguments.len()));
         Term::Call(name, arguments)
@@ -166,6 +173,9 @@ pub(super) fn checked<'s>(term: Tree<'s>, called: &mut BTreeSet<(&'s str, usize)
             }
         }
         Term::BinOp(left, BinaryOp::Cmp(operator), right) => call(name_of(operator), vec![*left, *right]),
+        // A literal is no number that has arrived as text.
+        Term::BinOp(left, BinaryOp::Math(Math::Mul), right) if plain_text(&left).is_some() => call(REPEAT, vec![*left, *right]),
+        term if is_compared => term,
         Term::Str(format, parts) if format.is_none_or(|format| TEXT_FUNCTIONS.contains(&format)) => {
             let parts = parts.into_iter().map(|part| match part {
                 StrPart::Term(inner) => StrPart::Term(pipe(inner, call(FOR_TEXT, Vec::new()))),
@@ -177,6 +187,28 @@ pub(super) fn checked<'s>(term: Tree<'s>, called: &mut BTreeSet<(&'s str, usize)
         Term::Call("join", _) => pipe(call(ITEMS_FOR_TEXT, Vec::new()), term),
         term => term,
     }
+}
+
+/// A whole expression with checks of the operands of its outermost `and`, `or` and `not`. They are conditions themselves.
+pub(super) fn with_checked_conditions(term: Tree<'_>) -> Tree<'_> {
+    match term {
+        Term::BinOp(left, operator @ (BinaryOp::And | BinaryOp::Or), right) => {
+            Term::BinOp(checked_condition(*left), operator, checked_condition(*right))
+        }
+        Term::BinOp(left, operator @ BinaryOp::Pipe(None), right) if matches!(*right, Term::Call("not", _)) => {
+            Term::BinOp(checked_condition(*left), operator, right)
+        }
+        term => term,
+    }
+}
+
+fn checked_condition(term: Tree<'_>) -> Box<Tree<'_>> {
+    Box::new(match term {
+        Term::Path(..) | Term::Var(_) | Term::Id => {
+            Term::BinOp(Box::new(term), BinaryOp::Pipe(None), Box::new(Term::Call(FOR_CONDITION, Vec::new())))
+        }
+        term => with_checked_conditions(term),
+    })
 }
 
 fn name_of(operator: Cmp) -> &'static str {
@@ -199,7 +231,7 @@ fn member_of<'s>(term: &Tree<'s>) -> Option<[Tree<'s>; 2]> {
 }
 
 /// The functions that [`checked`] calls.
-pub(super) fn functions() -> [Fun<Kind>; 8] {
+pub(super) fn functions() -> [Fun<Kind>; 10] {
     [
         run((name_of(Cmp::Lt), v(2), |cv| bome(by_order(cv, Cmp::Lt)))),
         run((name_of(Cmp::Le), v(2), |cv| bome(by_order(cv, Cmp::Le)))),
@@ -207,6 +239,8 @@ pub(super) fn functions() -> [Fun<Kind>; 8] {
         run((name_of(Cmp::Ge), v(2), |cv| bome(by_order(cv, Cmp::Ge)))),
         run((name_of(Cmp::Eq), v(4), |cv| bome(by_members(cv, Cmp::Eq)))),
         run((name_of(Cmp::Ne), v(4), |cv| bome(by_members(cv, Cmp::Ne)))),
+        run((FOR_CONDITION, v(0), |cv| bome(Demand::Condition.mistake(&cv.1, false).map_or(Ok(()), refuse).map(|()| cv.1)))),
+        run((REPEAT, v(2), |cv| bome(repeated(cv)))),
         run((FOR_TEXT, v(0), |cv| bome(check_for_text(&cv.1).map(|()| cv.1)))),
         run((ITEMS_FOR_TEXT, v(0), |cv| bome(check_items_for_text(&cv.1).map(|()| cv.1)))),
     ]
@@ -219,6 +253,15 @@ fn by_order(mut cv: Cv<'_, Kind>, operator: Cmp) -> ValR {
         refuse(Mistake::Order(left.clone(), right.clone()))?;
     }
     Ok(Val::Bool(operator.run(&left, &right)))
+}
+
+fn repeated(mut cv: Cv<'_, Kind>) -> ValR {
+    let times = cv.0.pop_var();
+    let text = cv.0.pop_var();
+    match (text.as_text(), times.as_float()) {
+        (Some(text), Some(times)) => repeat(text, times),
+        _ => text * times,
+    }
 }
 
 fn by_members(mut cv: Cv<'_, Kind>, operator: Cmp) -> ValR {

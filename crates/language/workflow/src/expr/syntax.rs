@@ -10,7 +10,7 @@ use super::program::{inspect, shallow_term};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct InputKey<'a> {
     pub(crate) name: &'a str,
-    /// Whether `//` gives a value in its place.
+    /// Whether the expression expects that it may be missing, as `//` does.
     pub(crate) has_default: bool,
 }
 
@@ -38,6 +38,11 @@ fn input_keys_of<'s>(whole: &Term<&'s str>) -> Vec<InputKey<'s>> {
                 terms.push((left, true));
                 vec![right]
             }
+            // These test for a missing member, or begin a collection with it.
+            Term::BinOp(left, BinaryOp::Cmp(_) | BinaryOp::Math(_), right) if takes_null(left) || takes_null(right) => {
+                terms.extend([(&**right, true), (&**left, true)]);
+                vec![]
+            }
             Term::BinOp(left, BinaryOp::Pipe(None), _) => vec![left],
             // The left side of an assignment is written, and the right side of `|=` has another input.
             Term::BinOp(_, BinaryOp::Update, _) => vec![],
@@ -48,16 +53,19 @@ fn input_keys_of<'s>(whole: &Term<&'s str>) -> Vec<InputKey<'s>> {
             Term::Str(_, parts) => {
                 parts.iter().filter_map(|part| if let StrPart::Term(term) = part { Some(term) } else { None }).collect()
             }
-            Term::IfThenElse(branches, otherwise) => branches
-                .iter()
-                .flat_map(|(condition, branch)| [condition, branch])
-                .chain(otherwise.as_deref())
-                .collect(),
+            // A branch may run only if the member exists.
+            Term::IfThenElse(branches, _) => {
+                branches.iter().take(1).map(|(first, _)| first).filter(|first| !matches!(first, Term::Path(..))).collect()
+            }
             _ => vec![],
         };
         terms.extend(inner.into_iter().rev().map(|term| (term, has_default)));
     }
     keys
+}
+
+fn takes_null(operand: &Term<&str>) -> bool {
+    matches!(operand, Term::Call("null", _) | Term::Arr(_) | Term::Obj(_))
 }
 
 /// Whether the whole expression is an assignment with `=`.

@@ -172,7 +172,7 @@ fn with_variables(mut literal: &str) -> Vec<(String, bool)> {
         };
         let member = super::member_path("", name);
         pieces.push((before.to_owned(), false));
-        pieces.push((format!("{member} | @uri"), true));
+        pieces.push((format!("{member} | values | @uri"), true));
         literal = after;
     }
     pieces.push((literal.to_owned(), false));

@@ -124,17 +124,20 @@ impl Machine {
         event: &Val,
         keys: &Keys,
     ) -> Result<Option<Keys>, ErrorObject> {
-        let is_literal = |wanted: &Wanted| matches!(wanted, Wanted::Text(..) | Wanted::Value(Template::Literal(_)));
-        let mut members: Vec<&(String, Wanted)> = filter.members.iter().collect();
-        if self.is_strict() {
-            // No expression may fail for an event that a literal excludes.
-            members.sort_by_key(|(_, wanted)| !is_literal(wanted));
+        if !self.is_strict() {
+            let members: Vec<_> = filter.members.iter().collect();
+            let has_members = self.has_members(id, &members, event).unwrap_or(false);
+            return Ok(has_members.then(|| self.correlated(id, filter, event, keys.clone()).ok()).flatten().flatten());
         }
-        let found = self.has_members(id, &members, event).and_then(|has_all| match has_all {
-            true => self.correlated(id, filter, event, keys.clone()),
-            false => Ok(None),
-        });
-        if self.is_strict() { found } else { Ok(found.unwrap_or(None)) }
+
+        // No expression may fail for an event that a literal or a correlation excludes.
+        let is_literal = |(_, wanted): &&(String, Wanted)| matches!(wanted, Wanted::Text(..) | Wanted::Value(Template::Literal(_)));
+        let (literals, expressions): (Vec<_>, Vec<_>) = filter.members.iter().partition(is_literal);
+        if !self.has_members(id, &literals, event)? {
+            return Ok(None);
+        }
+        let Some(keys) = self.correlated(id, filter, event, keys.clone())? else { return Ok(None) };
+        Ok(self.has_members(id, &expressions, event)?.then_some(keys))
     }
 
     fn has_members(&self, id: ActivationId, members: &[&(String, Wanted)], event: &Val) -> Result<bool, ErrorObject> {

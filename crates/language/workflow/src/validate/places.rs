@@ -8,12 +8,14 @@ use crate::dsl::reader::{Form, FoundExpression, Reader};
 use crate::dsl::task::TaskKind;
 use crate::expr::place::{Format, Place, shape_of, shell};
 use crate::expr::template::{Part, split, split_command, split_script};
-use crate::expr::{Names, expression_body, markup};
+use crate::expr::{Names, expression_body};
 use crate::machine::variables;
 use crate::source::{Node, pointer_join};
 
 /// Ends of the pointers of addresses.
 const ADDRESSES: [&str; 2] = ["/endpoint", "/endpoint/uri"];
+/// The same for the files of an HTTP call.
+const PATHS: [&str; 2] = ["/fleet/saveTo", "/fleet/sendFile"];
 
 pub(super) fn check(root: &Node, workflow: &Workflow, expressions: &[FoundExpression], reader: &mut Reader) {
     let all_locals: Vec<String> = reader.all_locals.iter().cloned().collect();
@@ -26,6 +28,7 @@ pub(super) fn check(root: &Node, workflow: &Workflow, expressions: &[FoundExpres
             Form::Text if ADDRESSES.iter().any(|end| found.pointer.ends_with(end)) => {
                 in_text(&found.text, Place::Address)
             }
+            Form::Text if PATHS.iter().any(|end| found.pointer.ends_with(end)) => in_text(&found.text, Place::Path),
             Form::Text | Form::Expression => None,
         };
         if let Some(message) = mistake {
@@ -76,10 +79,10 @@ fn in_text(text: &str, place: Place) -> Option<String> {
     let whole = expression_body(text);
     let parts = whole.map_or_else(|| split(text, &|_| true).ok(), |body| Some(vec![Part::Expression(body)]))?;
     match place {
-        Place::Address => {
+        Place::Address | Place::Path => {
             let &Part::Expression(base) = parts.first()? else { return None };
             shape_of(base).hides_joins.then(|| {
-                "Fleet cannot see which parts of this address are values, so it cannot encode them; write each in its own \
+                "Fleet cannot see which parts of this address or path are values, so it cannot encode them; write each in its own \
                  `${ }`, as in `${ .base }/orders/${ .id }`, or end the expression with `| raw`"
                     .to_owned()
             })
@@ -87,7 +90,7 @@ fn in_text(text: &str, place: Place) -> Option<String> {
         Place::Markup => {
             let is_unescaped = |body: &&str| {
                 let shape = shape_of(body);
-                shape.builds_markup && !(whole.is_some() && shape.has_literals) && markup::has_raw_data(body)
+                shape.format == Format::PartlyHtml && !shape.has_literals
             };
             bodies(&parts).find(is_unescaped).map(|body| {
                 format!(
@@ -99,8 +102,7 @@ fn in_text(text: &str, place: Place) -> Option<String> {
         Place::Code => {
             let is_pasted = |body: &&str| {
                 let shape = shape_of(body);
-                (whole.is_none() || shape.hides_joins)
-                    && !matches!(shape.format, Format::Raw | Format::Number | Format::Json)
+                (whole.is_none() || shape.joins) && !matches!(shape.format, Format::Raw | Format::Number)
             };
             bodies(&parts).find(is_pasted).map(|body| {
                 format!(
@@ -109,6 +111,6 @@ fn in_text(text: &str, place: Place) -> Option<String> {
                 )
             })
         }
-        Place::Path | Place::Json | Place::Form | Place::Plain => None,
+        Place::Json | Place::Form | Place::Plain => None,
     }
 }

@@ -89,7 +89,7 @@ do:
         body: {a: ["${ $context.a }", "${ $workflow.input.b }", "${ $task.name }", "${ $runtime.name }"]}
         output: response
   - script:
-      run: {script: {language: js, code: "console.log(`${name} ${ .name }`)"}}
+      run: {script: {language: js, code: "console.log(`${name} ${ .name | raw }`)"}}
   - publish:
       call: asyncapi
       with:

@@ -1,8 +1,8 @@
-//! Values in addresses: none leads to another resource than the author wrote.
+//! Values in the addresses of jobs from before encoding by place: none leads to another resource than the author wrote.
 
 use fleet_workflow::machine::command::Command;
 use fleet_workflow::machine::event::Event;
-use fleet_workflow::machine::{INTERPRETER_VERSION, Machine};
+use fleet_workflow::machine::Machine;
 use serde_json::{Value, json};
 
 use super::versions::FIRST_EXACT;
@@ -44,11 +44,11 @@ fn value_that_selects_another_resource_is_refused() {
         ("http://h:{id}/orders", vec![json!(""), Value::Null]),
     ] {
         for input in values.into_iter().map(|id| json!({"id": id})) {
-            let why = called(endpoint, &input, INTERPRETER_VERSION).expect_err(&format!("{endpoint} {input}"));
+            let why = called(endpoint, &input, FIRST_EXACT).expect_err(&format!("{endpoint} {input}"));
             assert!(why.contains("another resource"), "{endpoint} {input}: {why}");
         }
     }
-    let why = called("http://h/orders/{id}", &json!({}), INTERPRETER_VERSION).expect_err("it has no id");
+    let why = called("http://h/orders/{id}", &json!({}), FIRST_EXACT).expect_err("it has no id");
     assert!(why.starts_with("`{id}` of the address is empty or missing"), "{why}");
 }
 
@@ -69,7 +69,7 @@ fn other_values_give_the_address_of_earlier_versions() {
         ("http://h/orders/{id}", json!("#1001"), "http://h/orders/%231001"),
         ("${ .id }", json!("http://h/a/../b"), "http://h/a/../b"),
     ] {
-        for version in [FIRST_CHECKED - 1, INTERPRETER_VERSION] {
+        for version in [FIRST_CHECKED - 1, FIRST_EXACT] {
             assert_eq!(called(endpoint, &json!({"id": id}), version).as_deref(), Ok(expected), "version {version}");
         }
     }
@@ -124,7 +124,7 @@ fn every_kind_of_address_is_checked() {
         token("{oidc: {authority: URI, client: {id: i, secret: s}}}"),
         token("{oauth2: {authority: 'http://h', endpoints: {token: '/{id}/token'}, client: {id: i, secret: s}}}"),
     ] {
-        let workflow = pinned(&format!("- a: {}", task.replace("URI", "'http://h/a/{id}/b'")), INTERPRETER_VERSION);
+        let workflow = pinned(&format!("- a: {}", task.replace("URI", "'http://h/a/{id}/b'")), FIRST_EXACT);
         let mut machine = Machine::start(workflow, context(), &json!({"id": ".."}));
         let commands = machine.apply(&Event::started(START_MS));
         let [Command::Fail { error }] = commands.as_slice() else { panic!("{task}: {commands:?}") };

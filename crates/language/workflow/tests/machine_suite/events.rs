@@ -89,7 +89,7 @@ fn filters_match_texts_patterns_and_expressions() {
     for (with, expected) in [
         ("type: temperature", json!([1, 2, 6, 8])),
         ("type: temp", json!([8])),
-        ("type: 'temp.*'", json!([1, 2, 6, 8])),
+        ("type: '^temp.*$'", json!([1, 2, 6, 8])),
         ("type: '^order\\.(paid|sent)$'", json!([3, 4, 5, 8])),
         ("type: '${ startswith(\"order\") }'", json!([3, 4, 5, 8])),
         ("type: '${ $input.type }'", json!([7, 8])),
@@ -200,7 +200,7 @@ fn listeners_report_their_event_types() {
     let listed = types("{any: [{with: {type: b}}, {with: {type: a, id: x}}], until: {one: {with: {type: c}}}}");
     assert_eq!(listed, Some(vec!["a".to_owned(), "b".to_owned(), "c".to_owned()]));
     for open in
-        ["{any: []}", "{one: {with: {id: a}}}", "{one: {with: {type: 'a.*'}}}", "{one: {with: {type: '${ true }'}}}"]
+        ["{any: []}", "{one: {with: {id: a}}}", "{one: {with: {type: '^a.*$'}}}", "{one: {with: {type: '${ true }'}}}"]
     {
         assert_eq!(types(open), None, "{open}");
     }

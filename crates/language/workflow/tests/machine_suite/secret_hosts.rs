@@ -93,7 +93,7 @@ fn only_the_named_host_itself_counts() {
 
 #[test]
 fn written_host_counts_before_a_format() {
-    let formatted = SEND.replace(".url", r#""https://bank.example" + ([63] | implode) + (.url | @uri)"#);
+    let formatted = SEND.replace(".url", r#""https://bank.example" + ([63] | implode | raw) + (.url | @uri)"#);
     assert!(sends(&definition("", &formatted), "https://other.example/", INTERPRETER_VERSION));
 }
 

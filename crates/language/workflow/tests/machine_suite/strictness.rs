@@ -85,6 +85,8 @@ fn deliberate_use_of_null_keeps_working() {
         ("[] | add", json!(null)),
         ("[null, [1]] | add", json!([1])),
         (".id | tojson", json!("null")),
+        (r#"(.id | tostring) == "7""#, json!(false)),
+        (r#""-" * 3"#, json!("---")),
         (".rows | @csv", json!("3,,\"x\"")),
         (".rows | sort", json!([null, 3, "x"])),
         ("[.rows[] | numbers]", json!([3])),
@@ -121,7 +123,9 @@ fn task_fails_for_a_value_that_its_place_cannot_mean() {
                   - pay: {set: {did: pay}}";
     let listen = "- await: {listen: {to: {any: [{with: {data: '${ .order == $input.order }'}}]}}}";
     for (tasks, part) in [
-        ("- pay: {if: .approved, set: {paid: true}}".to_owned(), "is a condition, but gives \"false\""),
+        ("- pay: {if: .approved, set: {paid: true}}".to_owned(), "has \"false\" as a condition"),
+        ("- pay: {if: .approved and true, set: {paid: true}}".to_owned(), "has \"false\" as a condition"),
+        (call("endpoint: 'http://h/orders', query: {customer: '${ .rows[0].id }'}"), "would leave its parameter out"),
         ("- greet: {set: {text: 'Dear ${ .name }'}}".to_owned(), "`.name` is missing"),
         ("- greet: {run: {shell: {command: echo, arguments: ['${ .name }']}}}".to_owned(), "`.name` is missing"),
         (call("endpoint: 'http://h/orders?customer={customer}'"), "`.customer` is missing"),

@@ -21,7 +21,7 @@ const ONE_OF: &str = "- a: {set: {open: '${ .state | IN(\"new\", \"open\") }'}}"
 const COMMAND: &str = "- a: {run: {shell: {command: '${ \"echo hi\" }'}}}";
 
 pub(crate) fn pinned(tasks: &str, version: u32) -> Arc<CompiledWorkflow> {
-    let mut parsed = fleet_workflow::parse(workflow(tasks).as_bytes()).expect(tasks);
+    let mut parsed = fleet_workflow::parse_without_advice(workflow(tasks).as_bytes()).expect(tasks);
     parsed.workflow.pin(version);
     Arc::new(CompiledWorkflow::compile(Arc::new(parsed.workflow)).expect(tasks))
 }
@@ -95,8 +95,7 @@ fn shell_and_expressions_are_told_apart() {
         ]
     );
     let script = "- a: {run: {script: {language: js, code: 'console.log(`${ name }`)'}}}";
-    let expected = "note: the script receives `${ name }`; an expression begins with a dot or a variable: `${ .name }`";
-    assert_eq!(notes(script), [expected]);
+    assert_eq!(notes(script), [""; 0], "JavaScript has such texts of its own");
 }
 
 #[test]

@@ -39,6 +39,13 @@ const ERROR_HEADERS: [&str; 8] = [
 /// Beginnings of the headers that describe rate limits.
 const ERROR_HEADER_PREFIXES: [&str; 2] = ["ratelimit", "x-ratelimit-"];
 
+/// Beginnings of the media types that have no `charset`.
+#[rustfmt::skip]
+const BINARY_TYPES: [&str; 11] = [
+    "application/gzip", "application/msword", "application/octet-stream", "application/pdf", "application/vnd.",
+    "application/x-tar", "application/zip", "audio/", "font/", "image/", "video/",
+];
+
 /// A complete response.
 #[derive(Clone, Debug)]
 pub(crate) struct HttpResponse {
@@ -76,6 +83,8 @@ impl HttpResponse {
     fn exact_text(&self) -> Result<Cow<'_, str>, DecodeError> {
         let content_type = self.headers.get(CONTENT_TYPE).map(header_text).unwrap_or_default();
         let stated = charset(&content_type, &self.body).and_then(|label| Encoding::named(&label));
+        // Some servers add their default `charset` to every type.
+        let stated = stated.filter(|_| !is_binary(&essence(&content_type)));
         fleet_text::decode(&self.body, stated).map(|(text, _)| text)
     }
 
@@ -247,6 +256,11 @@ pub(super) fn header_text(value: &HeaderValue) -> Cow<'_, str> {
     }
 }
 
+fn is_binary(media_type: &str) -> bool {
+    let is_structured_text = media_type.ends_with("+xml") || media_type.ends_with("+json");
+    !is_structured_text && BINARY_TYPES.iter().any(|start| media_type.starts_with(start))
+}
+
 fn is_json(media_type: &str) -> bool {
     media_type == "application/json" || media_type == "text/json" || media_type.ends_with("+json")
 }
@@ -353,6 +367,7 @@ mod tests {
     fn body_that_is_not_text_is_an_error() {
         for (content_type, body) in [
             (Some("application/pdf"), &b"%PDF-1.7\n%\xe2\xe3\xcf\xd3"[..]),
+            (Some("application/pdf;charset=ISO-8859-1"), b"%PDF\xe2"),
             (Some("application/json"), b"\"\xe9\""),
             (Some("text/csv"), b"M\xfcller"),
             (Some("text/plain; charset=utf-8"), b"\xff"),

@@ -106,6 +106,9 @@ pub(crate) fn launch(
     let (program, script) = match &request.program {
         Program::Shell { command, is_strict } => {
             require_linux("commands for `sh`")?;
+            if *is_strict {
+                check_subscripts(command, arguments.iter().chain(variables.iter().map(|(_, value)| value)))?;
+            }
             let (shell, settings) = if *is_strict { strict_shell() } else { ("/bin/sh", &[][..]) };
             arguments.splice(..0, settings.iter().chain(&["-c", command, "sh"]).map(|word| (*word).to_owned()));
             (shell.to_owned(), None)
@@ -168,6 +171,17 @@ fn strict_shell() -> (&'static str, &'static [&'static str]) {
         true => ("/bin/bash", &["--posix", "--norc", "-euo", "pipefail"]),
         false => ("/bin/sh", &["-euo", "pipefail"]),
     }
+}
+
+/// Refuses a value such as `a[$(cmd)]` if `command` has arithmetic, where `bash` would run the part in brackets.
+fn check_subscripts<'a>(command: &str, mut values: impl Iterator<Item = &'a String>) -> Result<(), ErrorObject> {
+    let calculates = ["((", "[[", "$[", "let ", "declare ", "typeset "].iter().any(|word| command.contains(word));
+    let has_code = |value: &String| value.split_once('[').is_some_and(|(_, rest)| rest.contains("$(") || rest.contains('`'));
+    if calculates && values.any(has_code) {
+        let detail = "a value has a command in brackets, which the shell would run in a calculation: pass it in `stdin`";
+        return Err(wrong("unsafe for the shell", detail.to_owned()));
+    }
+    Ok(())
 }
 
 /// The name of the program of `interpreter` on this system.
@@ -303,6 +317,20 @@ mod tests {
         assert_eq!(launch.program, "/bin/sh");
         assert_eq!(launch.arguments, ["-c", "echo $1", "sh", "a b"]);
         assert_eq!(launch.script, None);
+    }
+
+    #[test]
+    fn strict_shell_ends_at_a_failure_and_runs_no_value() {
+        let strictly = |command: &str, value: &str| {
+            plan(&request(Program::Shell { command: command.to_owned(), is_strict: true }, &[("N", value)]))
+        };
+        for (command, succeeds) in [("false; true", false), ("false | true", false), ("echo $NONE", false), ("echo $((N))", true)] {
+            let launch = strictly(command, "1").unwrap();
+            let output = std::process::Command::new(launch.program).args(launch.arguments).envs(launch.environment).output();
+            assert_eq!(output.unwrap().status.success(), succeeds, "{command}");
+        }
+        assert!(strictly("echo $((N + 1))", "N[$(echo 1)]").is_err());
+        assert!(strictly("echo \"$N\"", "N[$(echo 1)]").is_ok());
     }
 
     #[test]

@@ -14,17 +14,21 @@ use super::{Folder, utf16};
 fn read_and_append_follow_the_encoding_of_the_file() {
     let folder = Folder::new();
     let files = [
-        ("utf-8", "5 € café".into()),
-        ("utf-8", "\u{feff}5 € café".into()),
-        ("windows-1252", b"5 \x80 caf\xe9".to_vec()),
-        ("utf-16le", utf16("\u{feff}5 € café", u16::to_le_bytes)),
-        ("utf-16le", utf16("5 € café", u16::to_le_bytes)),
-        ("utf-16be", utf16("5 € café", u16::to_be_bytes)),
+        ("utf-8", false, "5 € café".into()),
+        ("utf-8", false, "\u{feff}5 € café".into()),
+        ("windows-1252", true, b"5 \x80 caf\xe9".to_vec()),
+        ("utf-16le", false, utf16("\u{feff}5 € café", u16::to_le_bytes)),
+        ("utf-16le", true, utf16("5 € café", u16::to_le_bytes)),
+        ("utf-16be", true, utf16("5 € café", u16::to_be_bytes)),
     ];
-    for (encoding, bytes) in files {
+    for (encoding, needs_label, bytes) in files {
         folder.put("a", bytes);
-        folder.call("append", json!({"path": "~/a", "content": " süß"}));
-        let read = folder.call("read", json!({"path": "~/a"}));
+        let label = needs_label.then_some(encoding);
+        if needs_label {
+            folder.fails("append", json!({"path": "~/a", "content": " süß"}), "set `encoding`");
+        }
+        folder.call("append", json!({"path": "~/a", "content": " süß", "encoding": label}));
+        let read = folder.call("read", json!({"path": "~/a", "encoding": label}));
         assert_eq!((&read["content"], &read["encoding"]), (&json!("5 € café süß"), &json!(encoding)));
     }
     folder.fails("write", json!({"path": "~/a", "content": "日", "encoding": "latin-1"}), "no character `日`");
@@ -95,7 +99,7 @@ fn damaged_utf8_is_not_taken_for_windows_1252() {
     let folder = Folder::new();
     folder.put("a", b"caf\xc3\xa9 \xff");
     folder.fails("read", json!({"path": "~/a"}), "set `encoding`");
-    folder.fails("append", json!({"path": "~/a", "content": "a"}), "set `encoding`");
+    folder.fails("append", json!({"path": "~/a", "content": "ä"}), "set `encoding`");
     assert_eq!(folder.call("read", json!({"path": "~/a", "encoding": "cp1252"}))["content"], "cafÃ© ÿ");
 }
 

@@ -53,8 +53,9 @@ impl FleetService {
         let old = self.program_of(rows).await?;
         let mut job = self.corrected(rows, &old, terms.as_mut(), order).await?;
         if job.spec.definition != rows.spec.definition {
-            if !order.is_preview {
-                self.admit(&mut job).await?;
+            match order.is_preview {
+                true => self.name_author(&mut job.spec).await?,
+                false => self.admit(&mut job).await?,
             }
             submission.spec = JobSpec { retry_of: Some(rows.id), interpreter: self.newest(&job.spec)?, ..job.spec };
         } else if job.input.as_slice() != old.input {

@@ -72,11 +72,6 @@ mod tests {
         for (call, argument, misleading, sound) in [
             ("llm.extract", "prompt", "${ .bill }", "${ .note }"),
             ("email.send", "html", "a\nb", "a<br>\nb"),
-            ("email.send", "html", "${ \"<p>\" + .note }", "${ \"<p>\" + (.note | @html) }"),
-            ("email.send", "html", "<p>${ .note | nulls |= \"\" }</p>", "<p>${ .note | nulls |= \"\" | @html }</p>"),
-            ("email.send", "html", "${ .note } ${ .bill | @html }", "${ .rows | map({id}) | as_html_table }"),
-            ("http", "endpoint", "https://erp/?customer=${ .note }", "https://erp/?customer=${ .note | @uri }"),
-            ("browser.open", "url", "${ .server }/${ .note }", "${ .server }/${ $secrets.path }"),
             ("sql.query", "sql", "SELECT ${ .note }", "SELECT $1"),
         ] {
             let is_warned = |value: &str| {

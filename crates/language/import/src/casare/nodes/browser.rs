@@ -81,7 +81,7 @@ pub(super) fn address(url: Expr) -> Expr {
     match url.constant().and_then(Value::as_str) {
         Some(text) if text.contains("://") || text.starts_with("about:") || text.starts_with("data:") => url,
         Some(text) => format!("https://{text}").into(),
-        None => url.text().pipe(r#"if test("://|^about:|^data:") then . else "https://" + . end"#),
+        None => url.text().pipe(r#"if test("://|^about:|^data:") then . else "https://" + . end"#).raw(),
     }
 }
 

@@ -54,7 +54,7 @@ fn directly(node: &Node<'_>) -> Result<Value, String> {
     let limit = time_limit(node).unwrap_or(TIMEOUT_SECONDS.into());
     let request = json!({
         "call": "http",
-        "with": {"method": "get", "endpoint": Expr::jq(url).field(), "redirect": true},
+        "with": {"method": "get", "endpoint": Expr::jq(url).raw().field(), "redirect": true},
         "timeout": {"after": task::duration(&limit)},
         "metadata": {"fleet": {"saveTo": "${ .path }"}},
     });

@@ -52,7 +52,7 @@ fn send(node: &Node<'_>) -> Outcome {
     let tool =
         tool.set("subject", node.text("subject", "")).maybe("attachments", node.given("attachments").map(several));
     let kind = if node.is_set("is_html", false)? { "html" } else { "text" };
-    Ok(tool.set(kind, node.text("body", "")).step(&[("message_id", ".messageId")]))
+    Ok(tool.set(kind, node.text("body", "").raw()).step(&[("message_id", ".messageId")]))
 }
 
 fn mailbox<'a>(node: &'a Node<'a>, tool: &'static str) -> Result<Tool<'a>, String> {

@@ -34,7 +34,7 @@ fn message<'a>(node: &'a Node<'a>) -> Result<Tool<'a>, String> {
 
     let tool = connection::call(node, "google.gmail.send")?.set("to", node.required("to")?);
     let tool = tool.maybe("cc", node.given("cc")).maybe("bcc", node.given("bcc"));
-    Ok(tool.set("subject", node.filled("subject")?).set(kind, node.filled("body")?))
+    Ok(tool.set("subject", node.filled("subject")?).set(kind, node.filled("body")?.raw()))
 }
 
 fn send_files(node: &Node<'_>) -> Outcome {

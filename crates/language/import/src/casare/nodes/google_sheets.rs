@@ -57,7 +57,7 @@ fn request<'a>(node: &'a Node<'a>, method: &str, range: Expr, suffix: &str) -> R
     let spreadsheet = node.filled("spreadsheet_id")?.pipe("@uri");
     let url = concatenate([SPREADSHEETS_URL.into(), spreadsheet, "/values/".into(), range.pipe("@uri"), suffix.into()]);
     let tool = Tool::new(node, "http").set("connection", connection::name(node, "google")?);
-    Ok(tool.set("method", method).set("endpoint", url))
+    Ok(tool.set("method", method).set("endpoint", url.raw()))
 }
 
 fn read(node: &Node<'_>, range: Expr, ports: &[(&str, &str)]) -> Outcome {

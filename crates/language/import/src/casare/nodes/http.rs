@@ -38,7 +38,7 @@ pub(super) fn arguments(node: &Node<'_>, method: &Expr, url: &str) -> Result<Val
             return Err("the URL must begin with http:// or https://".to_owned());
         }
         Some(text) if text.contains(['{', '}', ' ']) => Expr::jq(&url).field(),
-        _ => url.field(),
+        _ => url.raw().field(),
     };
     let redirect = node.is_set("follow_redirects", true)?;
     let mut with = json!({"method": method.field(), "endpoint": endpoint, "output": "response", "redirect": redirect});
@@ -117,7 +117,7 @@ fn request(node: &Node<'_>) -> Outcome {
         form.or_else(|| node.json("body json data"))
     });
     if let Some(body) = body.filter(|_| has_body) {
-        with["body"] = body.field();
+        with["body"] = body.raw().field();
         let (content_type, headers) = (node.text("content_type", "application/json"), node.dict("headers"));
         let missing = format!(
             r#"if keys | any(ascii_downcase == "content-type") then . else ."Content-Type" = {content_type} end"#
@@ -154,7 +154,7 @@ fn notify(node: &Node<'_>) -> Outcome {
         other => return Err(format!("`format` must be generic, slack, discord or teams, not `{other}`")),
     };
     let mut with = arguments(node, &"post".into(), "webhook_url url")?;
-    with["body"] = Expr::Term(body).field();
+    with["body"] = Expr::Term(body).raw().field();
     Ok(send(node, with)?.alias("response", "response_body"))
 }
 

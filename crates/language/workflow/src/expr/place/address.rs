@@ -1,8 +1,10 @@
 //! Values in an address. The first one is its base. Each later one is a part of the host, one segment or one value of the query.
 
-use super::{Format, Segment, Unfit, check_earlier};
+use super::{Format, Segment, Unfit, check_earlier, check_partly_encoded};
 use crate::expr::uri::{Address, encode};
 use crate::expr::{Val, ValueRules};
+
+const AS_IT_IS: &str = "if it is meant to, end its expression with `| raw`";
 
 /// The part of an address in which a value stands.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -29,15 +31,11 @@ impl Position {
 pub(super) fn assemble(segments: &[Segment<'_>], rules: ValueRules) -> Result<String, String> {
     let mut address = Address::default();
     for segment in segments {
-        let text = segment.text();
         if segment.format == Format::Raw {
-            address.add_literal(&text);
+            address.add_literal(&segment.text());
             continue;
         }
-        let encoded = match segment.is_ready_for(Format::Uri) {
-            true => text,
-            false => encoded(text, address.text(), rules).map_err(|why| segment.refusal(&why))?,
-        };
+        let encoded = encoded(segment, address.text(), rules).map_err(|why| segment.refusal(&why))?;
         address.add_value(segment.name(), &encoded, matches!(segment.value, Val::Null));
         address.check_length()?;
     }
@@ -45,32 +43,54 @@ pub(super) fn assemble(segments: &[Segment<'_>], rules: ValueRules) -> Result<St
     Ok(address.into_text())
 }
 
-/// The form of `text` after the beginning `before`.
-fn encoded(text: String, before: &str, rules: ValueRules) -> Result<String, Unfit> {
-    const AS_IT_IS: &str = "if it is meant to, end its expression with `| raw`";
+/// The text of `segment` after the beginning `before`.
+fn encoded(segment: &Segment<'_>, before: &str, rules: ValueRules) -> Result<String, Unfit> {
+    let text = segment.text();
     match Position::after(before) {
-        Position::Base => return Ok(text),
+        Position::Base => Ok(text),
+        Position::Query => in_query(segment, before, rules),
+        _ if is_encoded(segment, rules)? => Ok(text),
         Position::Host => {
             // Directly after a name, a dot would lead to another domain.
             let signs = if before.ends_with(char::is_alphanumeric) { "-_" } else { "-_.:[]" };
-            return match text.chars().find(|letter| !letter.is_alphanumeric() && !signs.contains(*letter)) {
+            match text.chars().find(|letter| !letter.is_alphanumeric() && !signs.contains(*letter)) {
                 Some(sign) => Err(format!("has {sign:?}, so it would go beyond its part of the host; {AS_IT_IS}")),
                 None => Ok(text),
-            };
-        }
-        Position::Path => {
-            check_earlier(rules, text.contains(['/', '\\', '?', '#', '%']))?;
-            if text.contains('/') {
-                return Err(format!("has a slash, so it would be several segments of the address; {AS_IT_IS}"));
             }
         }
-        Position::Query => check_earlier(rules, text.contains(QUERY_SIGNS))?,
+        Position::Path if rules == ValueRules::Checked => check_earlier(rules, text.contains(['/', '\\', '?', '#', '%'])).map(|()| text),
+        Position::Path if text.contains('/') => Err(format!("has a slash, so it would be several segments of the address; {AS_IT_IS}")),
+        Position::Path => Ok(percent_encoded(&text)),
     }
-
-    let mut encoded = String::with_capacity(text.len());
-    encode(&text, &mut encoded);
-    Ok(encoded)
 }
 
-/// The characters with a meaning in the value of a query.
-pub(super) const QUERY_SIGNS: [char; 4] = ['&', '#', '+', '%'];
+/// The text of `segment` in a query or a form that begins with `before`.
+pub(super) fn in_query(segment: &Segment<'_>, before: &str, rules: ValueRules) -> Result<String, Unfit> {
+    let text = segment.text();
+    if is_encoded(segment, rules)? {
+        return Ok(text);
+    }
+    if rules == ValueRules::Checked {
+        return check_earlier(rules, text.contains(['&', '#', '+', '%'])).map(|()| text);
+    }
+
+    let is_name = !before.rsplit(['?', '&']).next().unwrap_or_default().contains(['=', '#']);
+    if is_name && text.contains('=') {
+        return Err(format!("has `=`, but stands in the name of a parameter, so it would be no name and value; {AS_IT_IS}"));
+    }
+    Ok(percent_encoded(&text))
+}
+
+/// Whether the expression of `segment` has done the encoding.
+fn is_encoded(segment: &Segment<'_>, rules: ValueRules) -> Result<bool, Unfit> {
+    match segment.format {
+        Format::PartlyUri => check_partly_encoded(rules, "@uri").map(|()| true),
+        _ => Ok(segment.is_ready_for(Format::Uri)),
+    }
+}
+
+fn percent_encoded(text: &str) -> String {
+    let mut encoded = String::with_capacity(text.len());
+    encode(text, &mut encoded);
+    encoded
+}

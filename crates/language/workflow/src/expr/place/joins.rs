@@ -9,6 +9,7 @@ use jaq_core::ops::Math;
 
 use super::Format;
 use crate::expr::Val;
+use crate::expr::markup::has_raw_data;
 use crate::expr::program::inspect;
 use crate::expr::results::all_terms;
 use crate::expr::strict::FOR_TEXT;
@@ -16,7 +17,7 @@ use crate::expr::strict::FOR_TEXT;
 type Tree<'s> = Term<&'s str>;
 
 /// The functions that prepare a value for a place.
-const FORMATS: [(&str, Format); 10] = [
+const FORMATS: [(&str, Format); 12] = [
     ("raw", Format::Raw),
     ("tonumber", Format::Number),
     ("@sh", Format::Sh),
@@ -27,33 +28,49 @@ const FORMATS: [(&str, Format); 10] = [
     ("as_html_table", Format::Html),
     ("@csv", Format::Row),
     ("@tsv", Format::Row),
+    (PARTLY_URI, Format::PartlyUri),
+    (PARTLY_HTML, Format::PartlyHtml),
 ];
+
+/// No function has these names.
+const PARTLY_URI: &str = "some @uri";
+const PARTLY_HTML: &str = "some @html";
 
 /// The variable for the left side of a `//`. No author can write it.
 const PREFERRED: &str = "$ preferred";
 
 /// What the syntax of an expression says about its text.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Shape {
     /// Whether its result has literals that [`in_parts`] keeps apart.
     pub(crate) has_literals: bool,
-    /// The format of its last function.
+    /// Whether its result is that of a `+`.
+    pub(crate) is_sum: bool,
+    /// How it has prepared its result.
     pub(crate) format: Format,
-    /// Whether its text may begin with a value that it has joined in another way, as `join` does.
+    /// Whether it joins texts anywhere.
+    pub(crate) joins: bool,
+    /// Whether its text may begin with a value that it has joined in a way that hides the parts, as `join` does.
     pub(crate) hides_joins: bool,
-    /// Whether it has tags of its own, or escapes for them.
-    pub(crate) builds_markup: bool,
 }
 
 /// The shape of an expression. An invalid one has that of a plain value.
 pub(crate) fn shape_of(expression: &str) -> Shape {
     let shape = inspect(expression, |term| Shape {
         has_literals: has_literals(term),
-        format: format_named(last_function(term)),
+        is_sum: is_sum(term),
+        format: format_named(preparation(term)),
+        joins: joins(term),
         hides_joins: hides_joins(term),
-        builds_markup: builds_markup(term),
     });
-    shape.unwrap_or(Shape { has_literals: false, format: Format::None, hides_joins: false, builds_markup: false })
+    shape.unwrap_or_default()
+}
+
+fn is_sum(term: &Tree<'_>) -> bool {
+    match term {
+        Term::BinOp(_, BinaryOp::Pipe(_), last) | Term::Def(_, last) => is_sum(last),
+        term => matches!(term, Term::BinOp(_, BinaryOp::Math(Math::Add), _)),
+    }
 }
 
 fn has_literals(term: &Tree<'_>) -> bool {
@@ -80,14 +97,37 @@ fn format_named(function: &str) -> Format {
     FORMATS.iter().find(|(name, _)| *name == function).map_or(Format::None, |(_, format)| *format)
 }
 
-fn hides_joins(term: &Tree<'_>) -> bool {
-    let joins = |term: &&Tree<'_>| match term {
+/// The name in [`FORMATS`] for what `term` has done to its values: with its last function, or to each of them before it has joined them.
+fn preparation<'s>(term: &Tree<'s>) -> &'s str {
+    let last = last_function(term);
+    let terms = all_terms(term);
+    let has_format = |format: Format| {
+        terms.iter().any(|term| matches!(term, Term::Call(name, _) | Term::Str(Some(name), _) if format_named(name) == format))
+    };
+    let is_tag = |part: &StrPart<&str, Tree<'_>>| matches!(part, StrPart::Str(text) if text.contains('<'));
+    let inserts = joins(term) || terms.iter().any(|term| matches!(term, Term::Call("sub" | "gsub", _)));
+    let has_tags = inserts && terms.iter().any(|term| matches!(term, Term::Str(_, parts) if parts.iter().any(is_tag)));
+    let (whole, partly) = match format_named(last) {
+        Format::None if has_tags || has_format(Format::Html) => ("@html", PARTLY_HTML),
+        Format::None if has_format(Format::Uri) => ("@uri", PARTLY_URI),
+        _ => return last,
+    };
+    if has_raw_data(term) { partly } else { whole }
+}
+
+fn joins(whole: &Tree<'_>) -> bool {
+    all_terms(whole).iter().any(|term| match term {
         Term::Str(_, parts) => parts.iter().any(|part| matches!(part, StrPart::Term(_))),
         Term::BinOp(_, BinaryOp::Math(Math::Add), _) => has_literals(term),
-        term => matches!(term, Term::Call("join", _)),
-    };
+        term => matches!(term, Term::Call("join" | "add", _)),
+    })
+}
+
+fn hides_joins(term: &Tree<'_>) -> bool {
     match term {
-        _ if !has_literals(term) => last_function(term) != "raw" && all_terms(term).iter().any(joins),
+        _ if !has_literals(term) && !is_sum(term) => {
+            joins(term) && !matches!(format_named(preparation(term)), Format::Raw | Format::Uri)
+        }
         Term::Str(_, parts) => matches!(parts.first(), Some(StrPart::Term(first)) if hides_joins(first)),
         Term::BinOp(left, BinaryOp::Alt, right) => hides_joins(left) || hides_joins(right),
         Term::BinOp(_, BinaryOp::Pipe(_), first) | Term::BinOp(first, _, _) | Term::Def(_, first) => hides_joins(first),
@@ -98,23 +138,14 @@ fn hides_joins(term: &Tree<'_>) -> bool {
     }
 }
 
-fn builds_markup(term: &Tree<'_>) -> bool {
-    all_terms(term).iter().any(|term| match term {
-        Term::Str(Some("@html"), _) => true,
-        Term::Str(_, parts) => parts.iter().any(|part| matches!(part, StrPart::Str(text) if text.contains('<'))),
-        Term::Call(name, _) => format_named(name) == Format::Html,
-        _ => false,
-    })
-}
-
 /// The term that gives the parts of each result of `term`.
 pub(super) fn in_parts(term: Tree<'_>) -> Tree<'_> {
-    Rewriter { is_markup: false, is_joined: false }.parts(term)
+    Rewriter { is_text: false, is_joined: false, has_encoder: false }.parts(term)
 }
 
-/// As [`in_parts`]. A value with tags of its own counts as escaped.
-pub(super) fn in_parts_of_markup(term: Tree<'_>) -> Tree<'_> {
-    Rewriter { is_markup: true, is_joined: false }.parts(term)
+/// As [`in_parts`], for a term that must give a text.
+pub(super) fn in_parts_of_text(term: Tree<'_>) -> Tree<'_> {
+    Rewriter { is_text: true, is_joined: false, has_encoder: false }.parts(term)
 }
 
 /// The parts in a result of such a term.
@@ -127,41 +158,49 @@ pub(super) fn read(parts: &Val) -> impl Iterator<Item = (Format, Val)> {
 
 #[derive(Clone, Copy)]
 struct Rewriter {
-    is_markup: bool,
+    /// Whether the term must give a text, so that each `+` joins texts.
+    is_text: bool,
     /// Whether the term is an operand of `+`.
     is_joined: bool,
+    /// Whether a function that the expression defines uses `@uri`, so that any value may have passed through it.
+    has_encoder: bool,
 }
 
 impl Rewriter {
     fn parts(self, term: Tree<'_>) -> Tree<'_> {
-        if !has_literals(&term) {
-            return self.value(self.function_of(&term), term);
+        if !(has_literals(&term) || self.is_text && is_sum(&term)) {
+            return self.value(self.preparation(&term), term);
         }
         match term {
             Term::Str(format, parts) => {
                 let parts = parts.into_iter().map(|part| match (part, format) {
                     (StrPart::Term(inner), None) => {
-                        let function = self.function_of(&inner);
+                        let function = self.preparation(&inner);
                         part_of(function, pipe(inner, Term::Call(FOR_TEXT, Vec::new())))
                     }
                     (inner @ StrPart::Term(_), Some(format)) => part_of(format, Term::Str(Some(format), vec![inner])),
                     (literal, _) => part_of("raw", Term::Str(None, vec![literal])),
                 });
-                sum(parts.collect())
+                // The empty literal keeps the result a text if it has only one value.
+                sum([part_of("raw", Term::Str(None, Vec::new()))].into_iter().chain(parts).collect())
             }
             Term::BinOp(left, BinaryOp::Math(Math::Add), right) => {
-                let operand = Self { is_joined: true, ..self };
+                let operand = Self { is_text: true, is_joined: true, ..self };
                 add(operand.parts(*left), operand.parts(*right))
             }
             Term::BinOp(left, BinaryOp::Alt, right) => {
-                let preferred = self.value(self.function_of(&left), Term::Var(PREFERRED));
+                let preferred = self.value(self.preparation(&left), Term::Var(PREFERRED));
                 let choice =
                     Term::IfThenElse(vec![(Term::Var(PREFERRED), preferred)], Some(Box::new(self.parts(*right))));
                 let left = Term::BinOp(left, BinaryOp::Alt, Box::new(Term::Call("null", Vec::new())));
                 Term::BinOp(Box::new(left), BinaryOp::Pipe(Some(Pattern::Var(PREFERRED))), Box::new(choice))
             }
             Term::BinOp(left, operator, last) => Term::BinOp(left, operator, Box::new(self.parts(*last))),
-            Term::Def(definitions, last) => Term::Def(definitions, Box::new(self.parts(*last))),
+            Term::Def(definitions, last) => {
+                let encodes = |body: &Tree<'_>| all_terms(body).iter().any(|term| matches!(term, Term::Call("@uri", _)));
+                let has_encoder = self.has_encoder || definitions.iter().any(|definition| encodes(&definition.body));
+                Term::Def(definitions, Box::new(Self { has_encoder, ..self }.parts(*last)))
+            }
             Term::IfThenElse(branches, otherwise) => {
                 let branches = branches.into_iter().map(|(condition, branch)| (condition, self.parts(branch)));
                 let otherwise = self.parts(otherwise.map_or(Term::Id, |otherwise| *otherwise));
@@ -171,9 +210,9 @@ impl Rewriter {
         }
     }
 
-    fn function_of<'s>(self, term: &Tree<'s>) -> &'s str {
-        let last = last_function(term);
-        if self.is_markup && format_named(last) == Format::None && builds_markup(term) { "@html" } else { last }
+    fn preparation<'s>(self, term: &Tree<'s>) -> &'s str {
+        let prepared = preparation(term);
+        if self.has_encoder && format_named(prepared) == Format::None { PARTLY_URI } else { prepared }
     }
 
     /// The part for a value. An operand must be something that jq can add to a text.
@@ -192,7 +231,7 @@ fn part_of<'s>(function: &'s str, value: Tree<'s>) -> Tree<'s> {
 /// The sum of `lists`, as a flat tree, because the depth of an expression has a limit.
 fn sum(mut lists: Vec<Tree<'_>>) -> Tree<'_> {
     if lists.len() < 2 {
-        return lists.pop().unwrap_or_else(|| part_of("raw", Term::Str(None, Vec::new())));
+        return lists.pop().unwrap_or(Term::Arr(None));
     }
     let right = lists.split_off(lists.len() / 2);
     add(sum(lists), sum(right))

@@ -1,6 +1,6 @@
 //! Values in XML and HTML. Each is text of an element, or a part of a quoted attribute.
 
-use super::{Format, Segment, Unfit, check_earlier, is_inert};
+use super::{Format, Segment, Unfit, check_earlier, check_partly_encoded, is_inert};
 use crate::expr::ValueRules;
 
 /// Where the author's text has ended.
@@ -52,6 +52,11 @@ pub(super) fn assemble(segments: &[Segment<'_>], rules: ValueRules) -> Result<St
     for segment in segments {
         let text = segment.text();
         if segment.is_ready_for(Format::Html) {
+            markup.push_str(&text);
+            continue;
+        }
+        if segment.format == Format::PartlyHtml {
+            check_partly_encoded(rules, "@html").map_err(|why| segment.refusal(&why))?;
             markup.push_str(&text);
             continue;
         }

@@ -1,6 +1,6 @@
 //! Values in a command for `sh`. Each is passed in a variable, and the command gets a reference that suits the quotes around it.
 //!
-//! A shell never reads the result of a reference as code. So even where the [`scanner`] misjudged the quotes, a value would not run.
+//! A shell does not parse the result of a reference again. So even where the [`scanner`] misjudged the quotes, a value would not run.
 
 mod scanner;
 
@@ -57,11 +57,11 @@ impl Command {
         let text = segment.text();
         let is_secret = segment.format == Format::Secret;
         let (before, after, was_code) = match position {
-            Position::Comment => return Ok(()),
             // Its author may rely on how the shell reads it, and only the robot sees its characters.
             _ if is_secret && rules == ValueRules::Checked => return self.paste(&text, Ok(())),
             Position::Word if segment.format == Format::Sh => return self.paste(&text, Ok(())),
             Position::Word => ("\"", "\"", text.is_empty() || !text.split(['=', '%']).all(is_inert)),
+            Position::Comment => ("\"", "\"", text.contains('\n')),
             Position::DoubleQuotes => ("", "", text.contains(['$', '`', '"', '\\'])),
             Position::SingleQuotes => ("'\"", "\"'", text.contains('\'')),
             Position::Document => ("", "", text.contains(['$', '`', '\\'])),

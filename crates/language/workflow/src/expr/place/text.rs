@@ -2,10 +2,9 @@
 
 use serde_json::Value;
 
-use super::address::QUERY_SIGNS;
+use super::address::in_query;
 use super::{Format, Segment, Unfit, check_earlier, is_inert};
 use crate::expr::ValueRules;
-use crate::expr::uri::encode;
 
 /// Between quotes, a value is a part of that string. Elsewhere it is a JSON value.
 pub(super) fn json(segments: &[Segment<'_>], rules: ValueRules) -> Result<String, String> {
@@ -34,8 +33,9 @@ fn in_json(segment: &Segment<'_>, is_in_string: bool, rules: ValueRules) -> Resu
         return Ok(quoted[1..quoted.len() - 1].to_owned());
     }
 
-    let is_scalar = || matches!(text.parse(), Ok(Value::Number(_) | Value::Bool(_)));
-    if segment.is_ready_for(Format::Json) || segment.value.as_text().is_none() || is_scalar() {
+    // An earlier release has pasted any JSON.
+    let is_json = || text.parse::<Value>().is_ok_and(|json| json.is_number() || json.is_boolean() || rules == ValueRules::Checked);
+    if segment.is_ready_for(Format::Json) || segment.value.as_text().is_none() || is_json() {
         return Ok(text);
     }
     Err("is a text, but stands outside the quotes of the JSON; put quotes around it, or write `body` as an object"
@@ -46,24 +46,22 @@ fn in_json(segment: &Segment<'_>, is_in_string: bool, rules: ValueRules) -> Resu
 pub(super) fn form(segments: &[Segment<'_>], rules: ValueRules) -> Result<String, String> {
     let mut form = String::new();
     for segment in segments {
-        let text = segment.text();
-        if segment.is_ready_for(Format::Uri) {
-            form.push_str(&text);
-            continue;
-        }
-        check_earlier(rules, text.contains(QUERY_SIGNS)).map_err(|why| segment.refusal(&why))?;
-        encode(&text, &mut form);
+        form.push_str(&in_query(segment, &form, rules).map_err(|why| segment.refusal(&why))?);
     }
     Ok(form)
 }
 
-/// Only words and numbers are safe at every position.
-pub(super) fn code(segments: &[Segment<'_>]) -> Result<String, String> {
+/// Only one word or number is safe at every position. For an earlier release, several words stay as they were.
+pub(super) fn code(segments: &[Segment<'_>], rules: ValueRules) -> Result<String, String> {
     let mut code = String::new();
     for segment in segments {
         let text = segment.text();
         let is_prepared = segment.is_ready_for(Format::Row) || segment.format == Format::Json;
-        if !is_prepared && !text.split(' ').all(is_inert) {
+        let is_safe = match rules {
+            ValueRules::Checked => text.split(' ').all(is_inert),
+            _ => is_inert(&text) && !text.contains(','),
+        };
+        if !is_prepared && !is_safe {
             return Err(segment.refusal(
                 "has characters that could become code, and Fleet cannot encode them for this language; pass it apart from \
                  the text, or encode it yourself and end its expression with `| raw`",

@@ -161,7 +161,7 @@ impl Mistake {
             Self::Rounded => "has a number beyond 64 bits, which keeps only about 16 digits".to_owned(),
             Self::NotText => "decodes bytes that are not text".to_owned(),
             Self::SeveralResults => "has several results".to_owned(),
-            Self::Condition(value) => format!("is a condition, but gives {}", crate::expr::paths::words(value)),
+            Self::Condition(value) => format!("has {} as a condition", crate::expr::paths::words(value)),
             Self::MissingParameter => "would leave its parameter out".to_owned(),
             Self::NothingExpected => "would match each event without this attribute".to_owned(),
         }
@@ -193,7 +193,7 @@ impl Mistake {
             Self::NotText => "keep them in a file, as `saveTo` and `sendFile` of an HTTP call do",
             Self::Rounded => "send such a number as text",
             Self::SeveralResults => "write `[ … ]` for all of them, or `first( … )`",
-            Self::Condition(_) => "it must give true or false, so compare the value with `==` or `!=`",
+            Self::Condition(_) => "a condition must be true or false, so compare the value with `==` or `!=`",
             _ => "convert a text with `tonumber`, or another value with `tostring`",
         }
     }

@@ -159,6 +159,7 @@ impl Machine {
                 }
                 (_, asker) => (RequestKind::Call, json!(asker.map(|asker| &asker.input))),
             },
+            Effect::Process(_) => (RequestKind::Call, without_strictness(json!(effect))),
             Effect::Approval(_) => (RequestKind::Approval, json!(effect)),
             Effect::Resource(_) => (RequestKind::Read, json!(effect)),
             Effect::Log(_) => (RequestKind::Log, json!(effect)),
@@ -166,7 +167,6 @@ impl Machine {
             | Effect::Grpc(_)
             | Effect::Mcp(_)
             | Effect::A2a(_)
-            | Effect::Process(_)
             | Effect::Message(_)
             | Effect::Secret(_) => (RequestKind::Call, json!(effect)),
         }
@@ -218,3 +218,13 @@ impl Machine {
         self.loops_around(path).map(count).product()
     }
 }
+
+/// A finished command stays the same request if only the rules of its workflow have changed.
+fn without_strictness(mut effect: Value) -> Value {
+    if let Value::Object(members) = &mut effect {
+        members.retain(|name, value| !(matches!(name.as_str(), "is_strict" | "isStrict") && value.is_boolean()));
+        members.values_mut().for_each(|member| *member = without_strictness(member.take()));
+    }
+    effect
+}
+

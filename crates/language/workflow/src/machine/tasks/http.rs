@@ -38,11 +38,8 @@ pub(in super::super) struct Http {
 #[derive(Debug)]
 enum Body {
     Value(Template),
-    /// A text with values, in a form for markup and one for all other types. Only the request's content type tells which.
-    Text {
-        markup: Composition,
-        other: Composition,
-    },
+    /// A text with values. The request's content type tells how to encode them.
+    Text(Composition),
 }
 
 /// The address of a service, with its authentication.
@@ -95,11 +92,9 @@ pub(super) fn compile(builder: &mut Builder<'_>, pointer: &str, call: &HttpCall)
 
 fn compile_body(builder: &mut Builder<'_>, pointer: &str, body: &serde_json::Value) -> Option<Body> {
     let text = body.as_str().unwrap_or_default();
-    let composed = builder.with_variables(Stage::TaskBody, pointer, |names| {
-        Ok(Composition::of_text(text, names, Place::Markup)?.zip(Composition::of_text(text, names, Place::Plain)?))
-    });
+    let composed = builder.with_variables(Stage::TaskBody, pointer, |names| Composition::of_text(text, names, Place::Plain));
     match composed? {
-        Some((markup, other)) => Some(Body::Text { markup, other }),
+        Some(composition) => Some(Body::Text(composition)),
         None => builder.value(pointer, body).map(Body::Value),
     }
 }
@@ -195,7 +190,7 @@ impl Machine {
         };
         let headers = self.evaluate_pairs(id, plan.headers.as_ref(), "headers")?;
         let body = match &plan.body {
-            Some(Body::Text { markup, other }) => Some(self.text_body(id, [markup, other], &headers)?),
+            Some(Body::Text(text)) => Some(self.text_body(id, text, &headers)?),
             _ => body,
         };
         Ok(HttpRequest {
@@ -218,12 +213,11 @@ impl Machine {
     fn text_body(
         &self,
         id: ActivationId,
-        [markup, other]: [&Composition; 2],
+        body: &Composition,
         headers: &[(String, String)],
     ) -> Result<Val, ErrorObject> {
         let content_type = headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("content-type"));
         let place = Place::of_body(content_type.map(|(_, value)| value.as_str()));
-        let body = if place == Place::Markup { markup } else { other };
         let input = self.input_of(id)?;
         self.with_scope(Some(id), None, |scope| body.evaluate_at(place, input, scope)).map_err(fault::expression)
     }

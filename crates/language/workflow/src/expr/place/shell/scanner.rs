@@ -145,7 +145,7 @@ impl Scanner {
     }
 
     fn in_commands(&mut self, open_cases: usize) -> bool {
-        let begins_word = self.at == 0 || b" \t\n;&|()".contains(&self.text[self.at - 1]);
+        let begins_word = self.at == 0 || b" \t\n;&|(".contains(&self.text[self.at - 1]);
         if begins_word && (self.opens("#", Context::Comment) || self.opens("[[ ", Context::Other(" ]]"))) {
             return true;
         }
