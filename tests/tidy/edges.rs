@@ -17,7 +17,7 @@ pub(crate) const EDGES: &[(&str, &[&str])] = &[
     ("tool-server", &["tables", "tool-api"]),
     ("browser", &["tool-server", "tool-support"]),
     ("desktop", &["ocr", "tool-server", "tool-support"]),
-    ("email", &["smtp", "tables", "tool-server", "tool-support"]),
+    ("email", &["smtp", "tables", "text", "tool-server", "tool-support"]),
     ("ocr", &["pdf", "tool-server", "tool-support"]),
     ("office", &["tables", "tool-server", "tool-support"]),
     ("pdf", &["tables", "tool-server", "tool-support"]),
@@ -90,17 +90,7 @@ pub(crate) const EDGES: &[(&str, &[&str])] = &[
     ("service-host", &["core", "service-spec", "balancer", "effects", "protocol", "trust"]),
     (
         "accounts",
-        &[
-            "core",
-            "http-server",
-            "job-runtime",
-            "protocol",
-            "replication",
-            "schedule",
-            "site-access",
-            "store",
-            "trust",
-        ],
+        &["core", "http-server", "job-runtime", "protocol", "replication", "schedule", "site-access", "store", "trust"],
     ),
     (
         "triggers",

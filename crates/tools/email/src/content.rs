@@ -48,6 +48,8 @@ struct Section {
     is_truncated: bool,
     /// Whether another version of the same content is shown in its place.
     is_replaced: bool,
+    /// Why its letters are not known.
+    unreadable: Option<&'static str>,
 }
 
 /// The position of a part in its message.
@@ -69,6 +71,12 @@ impl<'a> Content<'a> {
 
     pub(super) fn text(&self) -> String {
         shown(&self.sections).map(|section| section.text.as_str()).collect::<Vec<_>>().join("\n")
+    }
+
+    /// Why the letters of its text, or of the HTML if that is wanted, are not known.
+    pub(super) fn unreadable(&self, with_html: bool) -> Option<&'static str> {
+        let is_returned = |section: &&Section| !section.is_replaced || with_html && section.html.is_some();
+        self.sections.iter().filter(is_returned).find_map(|section| section.unreadable)
     }
 
     /// Whether a limit has left out a part or some of the text.
@@ -163,7 +171,7 @@ impl<'a> Content<'a> {
         let is_html = part.content_type.value == "text/html";
         let label = part.content_type.charset().or_else(|| is_html.then(|| charset::of_html(&bytes)).flatten());
         let decoded = charset::decode(&bytes, label.as_deref());
-        for damage in damage.into_iter().chain(decoded.damage) {
+        if let Some(damage) = damage {
             self.warn(format!("the text may be damaged: {damage}"));
         }
         let (text, html, is_truncated) = if is_html {
@@ -173,7 +181,14 @@ impl<'a> Content<'a> {
             (decoded.text.replace("\r\n", "\n"), None, false)
         };
         let is_file = part.file_name().is_some();
-        self.sections.push(Section { text, html, is_file, is_truncated, is_replaced: false });
+        self.sections.push(Section {
+            text,
+            html,
+            is_file,
+            is_truncated,
+            is_replaced: false,
+            unreadable: decoded.damage,
+        });
     }
 
     fn add_attachment(&mut self, part: &Part<'a>, media_type: &str, damage: Option<&'static str>) {
@@ -236,13 +251,9 @@ mod tests {
 
     #[test]
     fn text_is_decoded_or_has_a_warning() {
-        let cases: [(&[u8], &str, usize); 18] = [
+        let cases: [(&[u8], &str, usize); 12] = [
             (b"Content-Type: text/plain; charset=iso-8859-2 format=flowed\n\n\xa3", "Ł", 0),
             (b"Content-Type: text/plain; charset=koi8-r(Russian)\n\n\xc4\xc1", "да", 0),
-            (b"Content-Type: text/plain; charset=unicode-1-1-utf-7\n\nK+APY-ln 1+-1 +IKw +APY", "Köln 1+1 € ö", 0),
-            (b"Content-Type: text/plain; charset=utf-32\n\n\xff\xfe\0\0K\0\0\0\xf6\0\0\0", "Kö", 0),
-            (b"Content-Type: text/plain; charset=utf-32be\n\n\0\0\0K\0\0", "K\u{fffd}", 1),
-            (b"Content-Type: text/plain; charset=x-other\n\na", "a", 1),
             (b"Content-Transfer-Encoding: quoted-printable\n\n===\nYQ==\nb", "===\nYQ==\nb", 1),
             (b"X-Report: a\nbroken line\nX-Other: 1\n\nhello", "hello", 0),
             (b"Subject: a\nbroken line\n\nhello", "hello", 1),
@@ -253,12 +264,24 @@ mod tests {
             (b"Content-Type: text/html\n\n<meta charset='windows-1254'>\xdeehir", "Şehir", 0),
             (b"Subject: a\nstray line\nContent-Type: text/html\n\n<b>a</b>", "a", 0),
             (b"Subject: a\nno blank line\nTotal: 5", "no blank line\nTotal: 5", 0),
-            (b"Subject: a\n\nK\xf6ln", "Köln", 1),
-            (b"Content-Type: text/plain; charset=utf-8\n\nK\xf6ln", "K\u{fffd}ln", 1),
         ];
         for (message, text, warnings) in cases {
             let content = Content::of(message);
             assert_eq!((content.text().as_str(), content.warnings.len()), (text, warnings));
+            assert_eq!(content.unreadable(true), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn text_in_an_unknown_encoding_is_an_error() {
+        for message in [
+            &b"Subject: a\n\nPlze\xf2"[..],
+            b"Content-Type: text/plain; charset=utf-8\n\nK\xf6ln",
+            b"Content-Type: text/plain; charset=utf-7\n\nK+APY-ln",
+            b"Content-Type: text/plain; charset=utf-32\n\n\xff\xfe\0\0K\0\0\0",
+        ] {
+            let (result, _) = crate::message::decode(message, false);
+            assert!(result["text"].is_null() && result["error"].is_string(), "{result}");
         }
     }
 

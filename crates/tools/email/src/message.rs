@@ -30,6 +30,7 @@ pub(super) fn decode(bytes: &[u8], with_html: bool) -> (Value, Vec<Attachment<'_
     let sender = message.and_then(|message| message.from()).and_then(|senders| senders.first());
     let mut content = Content::of(bytes);
     let (text, html) = (content.text(), with_html.then(|| content.html()).flatten());
+    let unreadable = content.unreadable(with_html);
     let is_long = text.len().max(html.as_ref().map_or(0, String::len)) > TEXT_BYTES_MAX;
     let mut taken = HashSet::new();
     for attachment in &mut content.attachments {
@@ -56,6 +57,12 @@ pub(super) fn decode(bytes: &[u8], with_html: bool) -> (Value, Vec<Attachment<'_
     });
     if with_html {
         result["html"] = html.as_deref().map(|html| start(html, TEXT_BYTES_MAX)).into();
+    }
+    if let Some(cause) = unreadable {
+        result["error"] = format!("the text cannot be read: {cause}; open the message in a mail program").into();
+        for member in ["text", "html"] {
+            result.get_mut(member).map(Value::take);
+        }
     }
     (result, content.attachments)
 }
