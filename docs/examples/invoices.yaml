@@ -33,7 +33,7 @@ do:
                   if: .large or (.known | not)
                   call: approval
                   with:
-                    title: 'Pay ${ $invoice.amount } to ${ $invoice.supplier }?'
+                    title: 'Pay ${ $invoice.amount } to ${ $invoice.supplier // "an unknown supplier" }?'
             catch:
               errors:
                 with: { status: 403 }

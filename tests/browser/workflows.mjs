@@ -10,7 +10,7 @@ export const shell = (command, ...values) => ({ run: { shell: { command, argumen
 export const raise = (title, detail) => ({ raise: { error: { type: 'https://shop.example/errors/stock', status: 409, title, detail } } });
 export const child = name => ({ run: { workflow: { namespace: 'shop', name, version: 'latest' } } });
 
-export const greet = workflow('greet', { greet: { set: { greeting: '${ "Hello, \\(.name)!" }' } } }, {
+export const greet = workflow('greet', { greet: { set: { greeting: '${ "Hello, \\(.name // "guest")!" }' } } }, {
   input: { schema: { document: { type: 'object', properties: { name: { type: 'string', title: 'Name' } } } } },
 });
 

@@ -38,7 +38,10 @@ async fn node_gives_the_results_of_jq() {
     let mut jobs = Vec::new();
     for (expression, expected) in cases() {
         let workflow = json!({
-            "document": {"dsl": "1.0.3", "namespace": "tests", "name": "jq", "version": "1.0.0"},
+            "document": {
+                "dsl": "1.0.3", "namespace": "tests", "name": "jq", "version": "1.0.0",
+                "metadata": {"fleet": {"strict": false}},
+            },
             "do": [{"only": {"set": {"outputs": expression}}}],
         });
         jobs.push((submit(&client, workflow.to_string().into_bytes()).await, expression, expected));

@@ -159,7 +159,7 @@ async fn watch_reports_tasks_while_the_job_runs() {
 async fn complete_output_of_a_job_is_in_its_log_file() {
     let cluster = Cluster::start("op-logs", 1, 4).await;
     let operator = Operator::at(cluster.nodes[0].endpoint());
-    let commands = ["yes out | head -c 200000".to_owned(), "echo oops >&2".to_owned()];
+    let commands = ["{ yes out || true; } | head -c 200000".to_owned(), "echo oops >&2".to_owned()];
     let id = operator.submit(&shells(&commands)).await;
     until_state(&operator, &id, &["completed"]).await;
     let logs = operator.json(&["job", "logs", &id]).await;

@@ -39,7 +39,7 @@ async fn job_larger_than_a_message_is_shown_completely() {
 async fn large_logs_and_journals_are_shown_completely() {
     let cluster = Cluster::start("op-large", 1, 4).await;
     let operator = Operator::at(cluster.nodes[0].endpoint());
-    let command = "yes out | head -c 65536; yes err | head -c 65536 >&2".to_owned();
+    let command = "set +o pipefail; yes out | head -c 65536; yes err | head -c 65536 >&2".to_owned();
     let output = operator.run_with(&["submit", "-", "--wait"], &shells(&vec![command; TASKS])).await;
     assert_eq!(output.code, Some(0), "{output:#?}");
     let id =

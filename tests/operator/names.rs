@@ -17,16 +17,16 @@ async fn workflow_is_found_without_its_namespace() {
     let cluster = Cluster::start("op-short-names", 1, 4).await;
     let operator = Operator::at(cluster.nodes[0].endpoint());
     operator.until_accepted(&words("queue create invoices")).await;
-    let task = json!({ "set": { "note": "Booked {{ amount }}" } });
+    let task = json!({ "set": { "note": "${ [\"Booked\"] | .[] }" } });
     for line in ["workflow deploy -", "submit -"] {
         let output = operator.run_with(&words(line), &booking("finance", &task)).await;
         assert!(
-            output.code == Some(0) && output.stderr.contains("warning: `{{ amount }}` is plain text"),
+            output.code == Some(0) && output.stderr.contains("warning: the expression can have several results"),
             "{output:?}"
         );
     }
     for name in ["book-invoice", "book-invoice:1.0.0"] {
-        assert_eq!(operator.json(&["submit", name, "--wait"]).await, task["set"]);
+        assert_eq!(operator.json(&["submit", name, "--wait"]).await, json!({ "note": "Booked" }));
     }
     let misspelt = operator.run(&words("submit book-invoce")).await;
     assert!(

@@ -383,7 +383,7 @@ fn long_csv_is_read_in_parts_without_a_change() {
         assert!(item.line == 3 + 2 * id && item.input == json!({ "id": id.to_string(), "note": note }), "row {id}");
     }
     data.extend(b"open;\"quote\r\n");
-    let error = entries(&data, &options(), &Value::Null).unwrap_err();
+    let error = entries(&data, &western, &Value::Null).unwrap_err();
     assert!(error.message.contains(&(4 + 2 * ROWS).to_string()), "{error}");
 }
 

@@ -286,7 +286,8 @@ fn text_in_a_filter_that_is_a_pattern_is_refused() {
         |subject: &str| format!("- a: {{listen: {{to: {{one: {{with: {{type: t, subject: '{subject}'}}}}}}}}}}");
     let found = refusal(&listen("south|7"));
     assert!(
-        found.contains("subject `south|7` could be a text or a regular expression") && found.contains("`${ \"south|7\" }`"),
+        found.contains("subject `south|7` could be a text or a regular expression")
+            && found.contains("`${ \"south|7\" }`"),
         "{found}"
     );
 
@@ -363,4 +364,3 @@ fn pausing_listener_beside_another_is_warned_about() {
         assert_eq!(warnings(&tasks), Vec::<String>::new(), "{tasks}");
     }
 }
-

@@ -125,7 +125,7 @@ async fn invalid_rows_are_rejected() {
     let good = sender.load(&key).unwrap().unwrap();
     let CatalogContent::Workflow { digest, file_bytes, deflated } = good.content.clone() else { unreachable!() };
     let mut spoiled = deflated.as_slice().to_vec();
-    spoiled.truncate(spoiled.len() - 1);
+    spoiled.truncate(spoiled.len() / 2);
     let content =
         |deflated: Vec<u8>, file_bytes| CatalogContent::Workflow { digest, file_bytes, deflated: deflated.into() };
     let revoked = CatalogKey::RevokedNode(SiteName::default(), None, NodeId::generate());

@@ -404,7 +404,7 @@ do:
         assert_eq!(preview(FILE.to_owned(), "/do/1/each", 1).value_of(".refunds | length", 0).unwrap().0, Ok(json!(2)));
         let (value, warnings) =
             preview(FILE.to_owned(), "/do/1/each/do/1/pay", 3).value_of("${ .account } of ${ .amount }", 0).unwrap();
-        assert_eq!(value, Ok(json!("second of null")));
+        assert!(value.unwrap_err().contains("`.amount` is missing"));
         let warnings = warnings.into_string();
         assert!(warnings.contains(".amount") && !warnings.contains(".account"), "{}", warnings);
     }

@@ -40,6 +40,7 @@ pub(crate) async fn run(flags: RunFlags, format: Format) -> Result<(), Failure> 
         TaskKind::Call(Call::Code(code)) => {
             !code.tools.is_empty() || !workflow.workflow().document.fleet.tools.is_empty()
         }
+        TaskKind::Call(Call::Http(call)) => call.save_to.is_some() || call.send_file.is_some(),
         kind => matches!(kind, TaskKind::Call(Call::Function(_) | Call::Tool(_))),
     };
     let servers = Vec::from_iter(workflow.workflow().all_tasks().iter().any(calls).then(|| "*".to_owned()));

@@ -67,6 +67,11 @@ pub(super) fn read_uri(place: &Place<'_>, reader: &mut Reader) -> Option<String>
     }
     let checked = if text.contains("${") {
         reader.sending(|reader| reader.note_expression(place, Form::Text, &text));
+        if text.starts_with("${") {
+            // The first value is the base, which has the scheme.
+            reader.requires_interpreter(Feature::Values);
+            return Some(text);
+        }
         check_scheme(&text).map(drop)
     } else {
         check_uri_template(&text)
@@ -101,12 +106,7 @@ fn check_uri_template(text: &str) -> Result<(), String> {
 
 /// Checks the scheme and returns the text after `://`.
 fn check_scheme(text: &str) -> Result<&str, String> {
-    let (scheme, rest) = text.split_once("://").ok_or_else(|| {
-        let hint =
-            "text with `${ }` needs a scheme too, or write one expression for the whole URI: ${ .base + \"/path\" }";
-        let hint = if text.contains("${") { format!("; {hint}") } else { String::new() };
-        format!("it needs a scheme, such as https://{hint}")
-    })?;
+    let (scheme, rest) = text.split_once("://").ok_or("it needs a scheme, such as https://")?;
     let scheme_bytes = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'-' | b'.');
     if !scheme.starts_with(|first: char| first.is_ascii_alphabetic()) || !scheme.bytes().all(scheme_bytes) {
         return Err(format!("`{scheme}` is not a scheme"));

@@ -95,7 +95,10 @@ fn to_number(value: Val) -> ValR {
     meter::step(1 + text.len() as u64 / 64)?;
     let whole = text.parse().map(Val::Int).or_else(|_| text.parse().map(Val::Unsigned)).ok();
     let fraction = || text.parse::<f64>().ok().filter(|number| number.is_finite()).map(Val::number);
-    let number = whole.or_else(fraction).ok_or_else(|| Error::str("cannot parse as a number"))?;
+    // Earlier jobs can have sent the message, so theirs stays.
+    let shown = || if strict::is_strict() { format!(" {value}") } else { String::new() };
+    let number =
+        whole.or_else(fraction).ok_or_else(|| Error::str(format_args!("cannot parse{} as a number", shown())))?;
     strict::check_rounding(matches!(number, Val::Float(_)) && super::rounds_integer(text))?;
     Ok(number)
 }

@@ -158,7 +158,11 @@ impl<'s> Instrument<'s> {
             Term::Call(name, arguments) => self.call(name, arguments, depth)?,
             Term::Path(head, path) => self.path(*head, path, depth)?,
         };
-        let term = if self.origin == Origin::StrictAuthor { strict::checked(term, self.comparisons > 0, &mut self.called) } else { term };
+        let term = if self.origin == Origin::StrictAuthor {
+            strict::checked(term, self.comparisons > 0, &mut self.called)
+        } else {
+            term
+        };
         // Called functions count with the height of their bodies, because this limit protects the stack.
         if depth + height > NESTING_MAX {
             return Err(too_deep());

@@ -139,7 +139,9 @@ fn check_earlier(rules: ValueRules, was_code: bool) -> Result<(), Unfit> {
 /// release stays as it was.
 fn check_partly_encoded(rules: ValueRules, format: &str) -> Result<(), Unfit> {
     (rules == ValueRules::Checked).ok_or_else(|| {
-        format!("mixes encoded text with data that is not; write each value as in `(.name | {format})`, or end with `| raw`")
+        format!(
+            "mixes encoded text with data that is not; write each value as in `(.name | {format})`, or end with `| raw`"
+        )
     })
 }
 
@@ -167,7 +169,8 @@ impl Composition {
         let mut pieces = Vec::with_capacity(parts.len());
         for part in parts {
             // Elsewhere, a sum without a literal may be a number.
-            let is_text = place == Some(Place::Address) && pieces.is_empty() || place == Some(Place::Path) && parts.len() == 1;
+            let is_text =
+                place == Some(Place::Address) && pieces.is_empty() || place == Some(Place::Path) && parts.len() == 1;
             pieces.push(match *part {
                 Part::Literal(text) => Piece::Literal(text.to_owned()),
                 Part::Expression(body) => Piece::compile(body, names, is_text)?,

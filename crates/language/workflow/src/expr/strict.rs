@@ -174,7 +174,9 @@ pub(super) fn checked<'s>(term: Tree<'s>, is_compared: bool, called: &mut BTreeS
         }
         Term::BinOp(left, BinaryOp::Cmp(operator), right) => call(name_of(operator), vec![*left, *right]),
         // A literal is no number that has arrived as text.
-        Term::BinOp(left, BinaryOp::Math(Math::Mul), right) if plain_text(&left).is_some() => call(REPEAT, vec![*left, *right]),
+        Term::BinOp(left, BinaryOp::Math(Math::Mul), right) if plain_text(&left).is_some() => {
+            call(REPEAT, vec![*left, *right])
+        }
         term if is_compared => term,
         Term::Str(format, parts) if format.is_none_or(|format| TEXT_FUNCTIONS.contains(&format)) => {
             let parts = parts.into_iter().map(|part| match part {
@@ -239,7 +241,9 @@ pub(super) fn functions() -> [Fun<Kind>; 10] {
         run((name_of(Cmp::Ge), v(2), |cv| bome(by_order(cv, Cmp::Ge)))),
         run((name_of(Cmp::Eq), v(4), |cv| bome(by_members(cv, Cmp::Eq)))),
         run((name_of(Cmp::Ne), v(4), |cv| bome(by_members(cv, Cmp::Ne)))),
-        run((FOR_CONDITION, v(0), |cv| bome(Demand::Condition.mistake(&cv.1, false).map_or(Ok(()), refuse).map(|()| cv.1)))),
+        run((FOR_CONDITION, v(0), |cv| {
+            bome(Demand::Condition.mistake(&cv.1, false).map_or(Ok(()), refuse).map(|()| cv.1))
+        })),
         run((REPEAT, v(2), |cv| bome(repeated(cv)))),
         run((FOR_TEXT, v(0), |cv| bome(check_for_text(&cv.1).map(|()| cv.1)))),
         run((ITEMS_FOR_TEXT, v(0), |cv| bome(check_items_for_text(&cv.1).map(|()| cv.1)))),

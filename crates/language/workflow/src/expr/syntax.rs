@@ -54,9 +54,12 @@ fn input_keys_of<'s>(whole: &Term<&'s str>) -> Vec<InputKey<'s>> {
                 parts.iter().filter_map(|part| if let StrPart::Term(term) = part { Some(term) } else { None }).collect()
             }
             // A branch may run only if the member exists.
-            Term::IfThenElse(branches, _) => {
-                branches.iter().take(1).map(|(first, _)| first).filter(|first| !matches!(first, Term::Path(..))).collect()
-            }
+            Term::IfThenElse(branches, _) => branches
+                .iter()
+                .take(1)
+                .map(|(first, _)| first)
+                .filter(|first| !matches!(first, Term::Path(..)))
+                .collect(),
             _ => vec![],
         };
         terms.extend(inner.into_iter().rev().map(|term| (term, has_default)));

@@ -25,6 +25,8 @@ pub enum Template {
     Literal(Val),
     /// One expression.
     Expression(Program),
+    /// The same, whose result must not be that of a missing member.
+    Parameter(Program),
     /// Text that is also a valid expression. If evaluation fails, the text is the value.
     Loose(Program, Val),
     /// Text with expressions in it.
@@ -146,7 +148,7 @@ impl Template {
     /// The expressions of a text.
     pub fn programs(&self) -> Vec<&Program> {
         match self {
-            Self::Expression(program) => vec![program],
+            Self::Expression(program) | Self::Parameter(program) => vec![program],
             Self::Text(pieces) => pieces
                 .iter()
                 .filter_map(|piece| match piece {
@@ -170,7 +172,7 @@ impl Template {
             Self::Loose(program, _) => program.takes_large_data,
             Self::Array(items) => items.iter().any(Self::takes_large_data),
             Self::Object(members) => members.iter().any(|(_, value)| value.takes_large_data()),
-            Self::Literal(_) | Self::Expression(_) | Self::Text(_) | Self::Placed(..) => {
+            Self::Literal(_) | Self::Expression(_) | Self::Parameter(_) | Self::Text(_) | Self::Placed(..) => {
                 self.programs().into_iter().any(|program| program.takes_large_data)
             }
         }
@@ -212,6 +214,7 @@ impl Template {
         match self {
             Self::Literal(value) => Ok(value.clone()),
             Self::Expression(program) => give_or_explain(program, Demand::Any, field, input, scope),
+            Self::Parameter(program) => give_or_explain(program, Demand::Parameter, field, input, scope),
             Self::Loose(program, text) => Ok(give(program, input, scope).unwrap_or_else(|_| text.clone())),
             Self::Text(pieces) => join(pieces, field, input, scope).map(|(text, _)| text),
             Self::Placed(composition, place) => composition.evaluate_at(*place, input, scope),

@@ -131,7 +131,8 @@ impl Machine {
         }
 
         // No expression may fail for an event that a literal or a correlation excludes.
-        let is_literal = |(_, wanted): &&(String, Wanted)| matches!(wanted, Wanted::Text(..) | Wanted::Value(Template::Literal(_)));
+        let is_literal =
+            |(_, wanted): &&(String, Wanted)| matches!(wanted, Wanted::Text(..) | Wanted::Value(Template::Literal(_)));
         let (literals, expressions): (Vec<_>, Vec<_>) = filter.members.iter().partition(is_literal);
         if !self.has_members(id, &literals, event)? {
             return Ok(None);

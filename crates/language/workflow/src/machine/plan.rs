@@ -516,6 +516,18 @@ impl<'a> Builder<'a> {
         self.with_variables(Stage::TaskBody, pointer, |names| Template::compile(value, names, read_placed))
     }
 
+    /// As [`Self::value`], for values that must not be missing members.
+    pub(super) fn parameters(&mut self, pointer: &str, value: &serde_json::Value) -> Option<Template> {
+        let read = self.read_text();
+        let read_parameter = |text: &str, names: Names<'_>| {
+            read(text, names).map(|template| match template {
+                Template::Expression(program) => Template::Parameter(program),
+                other => other,
+            })
+        };
+        self.with_variables(Stage::TaskBody, pointer, |names| Template::compile(value, names, read_parameter))
+    }
+
     /// Compiles a value in the body of a task that may contain `${ }`.
     pub(super) fn value(&mut self, pointer: &str, value: &serde_json::Value) -> Option<Template> {
         let read = self.read_text();

@@ -1,8 +1,8 @@
 //! Values in the addresses of jobs from before encoding by place: none leads to another resource than the author wrote.
 
+use fleet_workflow::machine::Machine;
 use fleet_workflow::machine::command::Command;
 use fleet_workflow::machine::event::Event;
-use fleet_workflow::machine::Machine;
 use serde_json::{Value, json};
 
 use super::versions::FIRST_EXACT;

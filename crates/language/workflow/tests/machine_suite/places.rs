@@ -222,6 +222,7 @@ fn value_that_its_place_cannot_hold_fails_the_task() {
         (get("http://h/orders/${ .v }"), "7/refund", "has a slash"),
         (get("http://${ .v }.example/orders"), "other.test/", "beyond its part of the host"),
         (get("${ .base }${ .v }"), ".other.test", "beyond its part of the host"),
+        (get(r#"http://h/orders/${ .id // "" }"#), "", "is empty or missing"),
         (get("${ .base + .v }"), "/refund", "beyond its part of the host"),
         (get("http://h/orders?${ .v }"), "status=open", "in the name of a parameter"),
         (post("text/csv", "${ .v },5"), "Smith, John", "cannot encode them"),
@@ -256,6 +257,7 @@ fn mail_shows_a_value_as_text() {
         ("<p>${ .v }</p>", "<p>&lt;b&gt;</p>"),
         ("<p>${ .v | @html }</p>", "<p>&lt;b&gt;</p>"),
         (r#"<ul>${ [.v] | map("<li>" + @html) | add }</ul>"#, "<ul><li>&lt;b&gt;</ul>"),
+        (r#"<a href="https://h/?q=${ .v }">"#, r#"<a href="https://h/?q=%3Cb%3E">"#),
         ("${ .v }", "<b>"),
     ] {
         let task = json!({"call": "email.send", "with": {"html": html}});

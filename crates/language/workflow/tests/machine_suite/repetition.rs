@@ -163,8 +163,7 @@ fn command_that_exceeds_its_timeout_needs_a_choice() {
 
 #[test]
 fn retry_takes_back_its_exports_beside_those_of_other_branches() {
-    let order =
-        "{try: [{pay: {POST pay, export: {as: '$context | .total |= (. // 0) + 10'}}}, {ship: {POST ship}}], catch: {retry: {}}}";
+    let order = "{try: [{pay: {POST pay, export: {as: '$context | .total |= (. // 0) + 10'}}}, {ship: {POST ship}}], catch: {retry: {}}}";
     let other = "{POST other, export: {as: '$context | .other = 1'}}";
     let tasks =
         format!("- both: {{fork: {{branches: [{{order: {order}}}, {{other: {other}}}]}}, output: {{as: $context}}}}");

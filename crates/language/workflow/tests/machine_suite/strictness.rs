@@ -125,11 +125,12 @@ fn task_fails_for_a_value_that_its_place_cannot_mean() {
     for (tasks, part) in [
         ("- pay: {if: .approved, set: {paid: true}}".to_owned(), "has \"false\" as a condition"),
         ("- pay: {if: .approved and true, set: {paid: true}}".to_owned(), "has \"false\" as a condition"),
-        (call("endpoint: 'http://h/orders', query: {customer: '${ .rows[0].id }'}"), "would leave its parameter out"),
+        (call("endpoint: 'http://h/orders', query: {customer: '${ .rows[0].id }'}"), "gives its parameter no value"),
         ("- greet: {set: {text: 'Dear ${ .name }'}}".to_owned(), "`.name` is missing"),
         ("- greet: {run: {shell: {command: echo, arguments: ['${ .name }']}}}".to_owned(), "`.name` is missing"),
         (call("endpoint: 'http://h/orders?customer={customer}'"), "`.customer` is missing"),
-        (call("endpoint: 'http://h/orders', query: {customer: '${ .customer }'}"), "would leave its parameter out"),
+        (call("endpoint: 'http://h/orders', query: {customer: '${ .customer }'}"), "gives its parameter no value"),
+        ("- set: {call: sql.execute, with: {sql: a, parameters: ['${ .Amount }']}}".to_owned(), "`.Amount` is missing"),
         (switch.to_owned(), "no case matches"),
         (listen.to_owned(), "compares two missing members"),
     ] {

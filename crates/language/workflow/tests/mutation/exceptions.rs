@@ -23,10 +23,11 @@ const MISSPELT: &str =
 /// Values that only the schema allows.
 const IMPOSSIBLE: &str = "the schema allows meaningless values";
 const COMPILED: &str = "expressions are compiled before the workflow runs";
+const MISTAKE: &str = "the job would complete with a wrong value";
 const NAMED: &str = "expressions cannot use a variable with such a name";
 
 /// A mutant that only we refuse may have no other problems.
-pub(crate) const STRICTER: [Stricter; 33] = [
+pub(crate) const STRICTER: [Stricter; 35] = [
     stricter("", "in this scope", ACROSS),
     stricter("", "is already in this switch", ACROSS),
     stricter("", "a switch has one default case", "required by the specification"),
@@ -60,4 +61,6 @@ pub(crate) const STRICTER: [Stricter; 33] = [
     stricter("/catch/errors", "`detail` and `details` are the same", "they are two names of the same field"),
     stricter("", "invalid expression", COMPILED),
     stricter("/schema/document", "not a valid JSON Schema", "schemas are compiled before the workflow runs"),
+    stricter("", "is plain text here", MISTAKE),
+    stricter("", "is missing here", MISTAKE),
 ];

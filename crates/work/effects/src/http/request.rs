@@ -8,6 +8,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use fleet_core::limits::EARLY_RESULT_BYTES_MAX;
+use fleet_core::media::essence;
 use fleet_tool_api::media_type;
 use fleet_workflow::machine::effect::{Authentication, HttpFiles, HttpRequest, Redacted, Uri};
 use fleet_workflow::machine::event::ErrorObject;
@@ -164,18 +165,49 @@ pub(crate) fn prepare(key: &str, request: &HttpRequest, form: Form) -> Result<Pr
         headers.append(name, value);
     }
     insert_key(&mut headers, key)?;
-    let body = form.of(&request.body).as_ref().map(|body| {
-        let (bytes, content_type) = match body {
-            Value::String(text) => (Bytes::from(text.clone()), "text/plain; charset=utf-8"),
-            other => (Bytes::from(other.to_string()), "application/json"),
-        };
-        headers.entry(CONTENT_TYPE).or_insert(HeaderValue::from_static(content_type));
-        bytes
-    });
+    let body = form.of(&request.body).as_ref().map(|body| encode_body(body, &mut headers)).transpose()?;
     if let Some(path) = &request.files.send {
         headers.entry(CONTENT_TYPE).or_insert(HeaderValue::from_static(media_type(Path::new(path))));
     }
     Ok(Prepared { files: request.files.clone(), ..Prepared::new(method, url, headers, body) })
+}
+
+/// The bytes of `body` for the content type in `headers`. Without one, they get the type that suits it.
+fn encode_body(body: &Value, headers: &mut HeaderMap) -> Result<Bytes, ErrorObject> {
+    let default = if body.is_string() { "text/plain; charset=utf-8" } else { "application/json" };
+    let content_type = headers.entry(CONTENT_TYPE).or_insert(HeaderValue::from_static(default));
+    let invalid = |detail: &str| Err(wrong("invalid body", detail.to_owned()));
+    match (body, essence(content_type.to_str().unwrap_or_default()).as_str()) {
+        (Value::String(text), _) => Ok(text.clone().into()),
+        (Value::Object(fields), "application/x-www-form-urlencoded") => {
+            let mut form = Vec::new();
+            for (name, field) in fields {
+                for value in field.as_array().map_or(std::slice::from_ref(field), Vec::as_slice) {
+                    let text = match value {
+                        Value::String(text) => text.clone(),
+                        Value::Number(_) | Value::Bool(_) => value.to_string(),
+                        _ => {
+                            return invalid(
+                                "a form has no null and no nested values: give a default, or a name such as `a[b]`",
+                            );
+                        }
+                    };
+                    form.push([name, &text].map(|part| percent_encoded(part)).join("="));
+                }
+            }
+            Ok(form.join("&").into())
+        }
+        (_, "multipart/form-data") => {
+            invalid("Fleet writes no multipart body: send a form or JSON, or a file with `sendFile`")
+        }
+        (other, _) => Ok(other.to_string().into()),
+    }
+}
+
+fn percent_encoded(text: &str) -> String {
+    let mut encoded = String::with_capacity(text.len());
+    fleet_workflow::expr::uri::encode(text, &mut encoded);
+    encoded
 }
 
 /// A `GET` request for `uri` with the effect's `key`.
@@ -286,6 +318,19 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn object_is_sent_as_the_form_that_its_content_type_names() {
+        let encoded = |content_type: &'static str, body: Value| {
+            let mut headers = HeaderMap::from_iter([(CONTENT_TYPE, HeaderValue::from_static(content_type))]);
+            encode_body(&body, &mut headers).ok()
+        };
+        let form = "application/x-www-form-urlencoded; charset=utf-8";
+        let sent = encoded(form, serde_json::json!({"to": "A&B", "n[]": [1, true]}));
+        assert_eq!(sent, Some("to=A%26B&n%5B%5D=1&n%5B%5D=true".into()));
+        assert_eq!(encoded(form, serde_json::json!({"to": null})), None);
+        assert_eq!(encoded("multipart/form-data", serde_json::json!({"to": "a"})), None);
+    }
 
     fn request(headers: &[(&str, &str)], body: Option<Value>) -> HttpRequest {
         HttpRequest {

@@ -204,8 +204,8 @@ pub(super) fn content(prepared: &Prepared, response: &HttpResponse) -> Result<Va
     check_encoding(prepared, &response.headers, ": set `output: raw` to get its bytes")?;
     let text = response.exact_text().map_err(|error| {
         invalid(format!(
-            "the response to {prepared} is {}; set `saveTo` in `metadata.fleet` of the task to keep it as a file, which \
-             `sendFile` can send and `files.read` can read with an `encoding`, or set `output: raw` for Base64",
+            "the response to {prepared} is {}; keep it as a file with `saveTo`, in `metadata.fleet` of an HTTP call or in the \
+             request of a connector; `sendFile` can send that, and `files.read` can read it with an `encoding`",
             error.cause
         ))
     })?;

@@ -14,6 +14,9 @@ const DETAIL_BYTES_MAX: usize = 512;
 /// Added to the number of a signal for an exit code, as in shells.
 const SIGNAL_CODE_BASE: i32 = 128;
 
+/// The exit code of a shell whose program has written to a closed pipe.
+const BROKEN_PIPE: i32 = SIGNAL_CODE_BASE + 13;
+
 /// Converts output to text.
 pub(super) type Decode = fn(&[u8]) -> String;
 
@@ -55,6 +58,11 @@ pub(crate) fn outcome(
 /// Describes how a child ended, with the end of its standard error.
 pub(crate) fn describe(ending: &Ending, stderr: &[u8], decode: Decode) -> String {
     let how = match ending {
+        Ending::Exited(BROKEN_PIPE) => {
+            format!(
+                "exit code {BROKEN_PIPE}, because a program such as `head` has closed its pipe early; add `|| true` to that pipe"
+            )
+        }
         Ending::Exited(code) => format!("exit code {code}"),
         Ending::Signalled(signal) => format!("killed by signal {signal}"),
         other => not_run(other).detail.unwrap_or_default(),

@@ -176,9 +176,11 @@ fn strict_shell() -> (&'static str, &'static [&'static str]) {
 /// Refuses a value such as `a[$(cmd)]` if `command` has arithmetic, where `bash` would run the part in brackets.
 fn check_subscripts<'a>(command: &str, mut values: impl Iterator<Item = &'a String>) -> Result<(), ErrorObject> {
     let calculates = ["((", "[[", "$[", "let ", "declare ", "typeset "].iter().any(|word| command.contains(word));
-    let has_code = |value: &String| value.split_once('[').is_some_and(|(_, rest)| rest.contains("$(") || rest.contains('`'));
+    let has_code =
+        |value: &String| value.split_once('[').is_some_and(|(_, rest)| rest.contains("$(") || rest.contains('`'));
     if calculates && values.any(has_code) {
-        let detail = "a value has a command in brackets, which the shell would run in a calculation: pass it in `stdin`";
+        let detail =
+            "a value has a command in brackets, which the shell would run in a calculation: pass it in `stdin`";
         return Err(wrong("unsafe for the shell", detail.to_owned()));
     }
     Ok(())
@@ -324,9 +326,12 @@ mod tests {
         let strictly = |command: &str, value: &str| {
             plan(&request(Program::Shell { command: command.to_owned(), is_strict: true }, &[("N", value)]))
         };
-        for (command, succeeds) in [("false; true", false), ("false | true", false), ("echo $NONE", false), ("echo $((N))", true)] {
+        for (command, succeeds) in
+            [("false; true", false), ("false | true", false), ("echo $NONE", false), ("echo $((N))", true)]
+        {
             let launch = strictly(command, "1").unwrap();
-            let output = std::process::Command::new(launch.program).args(launch.arguments).envs(launch.environment).output();
+            let output =
+                std::process::Command::new(launch.program).args(launch.arguments).envs(launch.environment).output();
             assert_eq!(output.unwrap().status.success(), succeeds, "{command}");
         }
         assert!(strictly("echo $((N + 1))", "N[$(echo 1)]").is_err());

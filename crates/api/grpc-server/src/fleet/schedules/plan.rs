@@ -354,7 +354,7 @@ mod tests {
             ("{one: {with: {type: com.example.order}}}", &["com.example.order"] as &[&str]),
             ("{any: [{with: {type: b}}, {with: {type: a}}]}", &["a", "b"]),
             ("{any: [{with: {type: b}}, {with: {source: 'https://a.example'}}]}", &[]),
-            ("{one: {with: {type: 'a.*'}}}", &[]),
+            ("{one: {with: {type: '^a.*$'}}}", &[]),
             ("{any: [{with: {type: a}}], until: {one: {with: {type: b}}}}", &[]),
         ] {
             let Timing::On { types, .. } = store(&of_file(&format!("on: {strategy}"), "")).unwrap().timing else {

@@ -10,6 +10,7 @@ use crate::dsl::fields::Fields;
 use crate::dsl::reader::{Place, Reader};
 use crate::dsl::tools::{STANDARD_SERVERS, is_server_name};
 use crate::dsl::value::object;
+use crate::expr::expression_body;
 use crate::expr::place::Place as TextPlace;
 
 /// The standard servers that came with [`Feature::Tools`].
@@ -67,7 +68,11 @@ impl ToolCall {
     pub(crate) fn place_of(&self, argument: &str, workflow: &Workflow) -> Option<TextPlace> {
         let server = self.server.as_str();
         let is_own = workflow.document.fleet.tool_server(server).transport.is_some();
+        let is_one_expression =
+            || self.arguments.get(argument).and_then(Value::as_str).and_then(expression_body).is_some();
         match argument {
+            // Its `+` joins lists, not the parts of a path.
+            "attachments" | "paths" if is_one_expression() => None,
             _ if is_own || !(STANDARD_SERVERS.contains(&server) || connector::is_built_in(server)) => None,
             "html" => Some(TextPlace::Markup),
             "saveTo" | "attachments" => Some(TextPlace::Path),

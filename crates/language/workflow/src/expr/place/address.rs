@@ -58,8 +58,12 @@ fn encoded(segment: &Segment<'_>, before: &str, rules: ValueRules) -> Result<Str
                 None => Ok(text),
             }
         }
-        Position::Path if rules == ValueRules::Checked => check_earlier(rules, text.contains(['/', '\\', '?', '#', '%'])).map(|()| text),
-        Position::Path if text.contains('/') => Err(format!("has a slash, so it would be several segments of the address; {AS_IT_IS}")),
+        Position::Path if rules == ValueRules::Checked => {
+            check_earlier(rules, text.contains(['/', '\\', '?', '#', '%'])).map(|()| text)
+        }
+        Position::Path if text.contains('/') => Err(format!(
+            "has a slash, so it would be several segments of the address; end its expression with `| @uri` if the server takes an encoded slash, or with `| raw` if it is meant as a path"
+        )),
         Position::Path => Ok(percent_encoded(&text)),
     }
 }
@@ -76,7 +80,9 @@ pub(super) fn in_query(segment: &Segment<'_>, before: &str, rules: ValueRules) -
 
     let is_name = !before.rsplit(['?', '&']).next().unwrap_or_default().contains(['=', '#']);
     if is_name && text.contains('=') {
-        return Err(format!("has `=`, but stands in the name of a parameter, so it would be no name and value; {AS_IT_IS}"));
+        return Err(format!(
+            "has `=`, but stands in the name of a parameter, so it would be no name and value; {AS_IT_IS}"
+        ));
     }
     Ok(percent_encoded(&text))
 }

@@ -102,7 +102,9 @@ fn preparation<'s>(term: &Tree<'s>) -> &'s str {
     let last = last_function(term);
     let terms = all_terms(term);
     let has_format = |format: Format| {
-        terms.iter().any(|term| matches!(term, Term::Call(name, _) | Term::Str(Some(name), _) if format_named(name) == format))
+        terms
+            .iter()
+            .any(|term| matches!(term, Term::Call(name, _) | Term::Str(Some(name), _) if format_named(name) == format))
     };
     let is_tag = |part: &StrPart<&str, Tree<'_>>| matches!(part, StrPart::Str(text) if text.contains('<'));
     let inserts = joins(term) || terms.iter().any(|term| matches!(term, Term::Call("sub" | "gsub", _)));
@@ -189,15 +191,18 @@ impl Rewriter {
                 add(operand.parts(*left), operand.parts(*right))
             }
             Term::BinOp(left, BinaryOp::Alt, right) => {
+                // An empty default is a value too, so that it cannot leave out a whole segment or name.
+                let is_empty = matches!(&*right, Term::Str(None, parts) if parts.is_empty());
+                let default = if is_empty { self.value("", *right) } else { self.parts(*right) };
                 let preferred = self.value(self.preparation(&left), Term::Var(PREFERRED));
-                let choice =
-                    Term::IfThenElse(vec![(Term::Var(PREFERRED), preferred)], Some(Box::new(self.parts(*right))));
+                let choice = Term::IfThenElse(vec![(Term::Var(PREFERRED), preferred)], Some(Box::new(default)));
                 let left = Term::BinOp(left, BinaryOp::Alt, Box::new(Term::Call("null", Vec::new())));
                 Term::BinOp(Box::new(left), BinaryOp::Pipe(Some(Pattern::Var(PREFERRED))), Box::new(choice))
             }
             Term::BinOp(left, operator, last) => Term::BinOp(left, operator, Box::new(self.parts(*last))),
             Term::Def(definitions, last) => {
-                let encodes = |body: &Tree<'_>| all_terms(body).iter().any(|term| matches!(term, Term::Call("@uri", _)));
+                let encodes =
+                    |body: &Tree<'_>| all_terms(body).iter().any(|term| matches!(term, Term::Call("@uri", _)));
                 let has_encoder = self.has_encoder || definitions.iter().any(|definition| encodes(&definition.body));
                 Term::Def(definitions, Box::new(Self { has_encoder, ..self }.parts(*last)))
             }

@@ -1,5 +1,6 @@
 //! Values in XML and HTML. Each is text of an element, or a part of a quoted attribute.
 
+use super::address::in_query;
 use super::{Format, Segment, Unfit, check_earlier, check_partly_encoded, is_inert};
 use crate::expr::ValueRules;
 
@@ -61,10 +62,22 @@ pub(super) fn assemble(segments: &[Segment<'_>], rules: ValueRules) -> Result<St
             continue;
         }
         position = position.after(&markup[read..]);
+        let text = match position {
+            Position::Attribute(quote) => {
+                in_attribute(segment, markup.rsplit(quote).next().unwrap_or_default(), rules)?
+            }
+            _ => text,
+        };
         markup.push_str(&escaped(&text, position, rules).map_err(|why| segment.refusal(&why))?);
         read = markup.len();
     }
     Ok(markup)
+}
+
+/// The text of `segment` in an attribute that begins with `before`. In the query of a link, it is one value of that.
+fn in_attribute(segment: &Segment<'_>, before: &str, rules: ValueRules) -> Result<String, String> {
+    let is_in_query = before.starts_with("http") && before.contains('?');
+    if is_in_query { in_query(segment, before, rules).map_err(|why| segment.refusal(&why)) } else { Ok(segment.text()) }
 }
 
 fn escaped(text: &str, position: Position, rules: ValueRules) -> Result<String, Unfit> {

@@ -34,7 +34,9 @@ fn in_json(segment: &Segment<'_>, is_in_string: bool, rules: ValueRules) -> Resu
     }
 
     // An earlier release has pasted any JSON.
-    let is_json = || text.parse::<Value>().is_ok_and(|json| json.is_number() || json.is_boolean() || rules == ValueRules::Checked);
+    let is_json = || {
+        text.parse::<Value>().is_ok_and(|json| json.is_number() || json.is_boolean() || rules == ValueRules::Checked)
+    };
     if segment.is_ready_for(Format::Json) || segment.value.as_text().is_none() || is_json() {
         return Ok(text);
     }

@@ -99,11 +99,15 @@ pub(in crate::expr) fn explain(
         Some(task) => format!("the result of `{task}` has replaced the data, and has"),
         None => "the data has".to_owned(),
     };
-    let meant = lookup.meant(variable).map(|meant| format!("did you mean `{meant}`? If")).unwrap_or("if".to_owned());
-    format!(
-        "{subject}, because `{member}` is missing: {holder} {}; {meant} it may be missing, write {default}",
-        lookup.shown_names()
-    )
+    // A default would hide a mistake that is evident.
+    let remedy = match lookup.meant(variable) {
+        Some(meant) => format!("did you mean `{meant}`?"),
+        None if matches!(mistake, Mistake::NothingToCompare | Mistake::NothingExpected) => {
+            "correct one of the names".to_owned()
+        }
+        None => format!("if it may be missing, give it a default, as in {default}"),
+    };
+    format!("{subject}, because `{member}` is missing: {holder} {}; {remedy}", lookup.shown_names())
 }
 
 impl Lookup {
@@ -162,7 +166,7 @@ impl Mistake {
             Self::NotText => "decodes bytes that are not text".to_owned(),
             Self::SeveralResults => "has several results".to_owned(),
             Self::Condition(value) => format!("has {} as a condition", crate::expr::paths::words(value)),
-            Self::MissingParameter => "would leave its parameter out".to_owned(),
+            Self::MissingParameter => "gives its parameter no value".to_owned(),
             Self::NothingExpected => "would match each event without this attribute".to_owned(),
         }
     }
@@ -193,8 +197,11 @@ impl Mistake {
             Self::NotText => "keep them in a file, as `saveTo` and `sendFile` of an HTTP call do",
             Self::Rounded => "send such a number as text",
             Self::SeveralResults => "write `[ … ]` for all of them, or `first( … )`",
+            Self::Condition(Val::Str(_)) => {
+                "a condition must be true or false, so compare the text, as in `. == \"true\"`"
+            }
             Self::Condition(_) => "a condition must be true or false, so compare the value with `==` or `!=`",
-            _ => "convert a text with `tonumber`, or another value with `tostring`",
+            _ => "convert a text with `tonumber`",
         }
     }
 }

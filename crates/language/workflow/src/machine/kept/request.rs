@@ -227,4 +227,3 @@ fn without_strictness(mut effect: Value) -> Value {
     }
     effect
 }
-

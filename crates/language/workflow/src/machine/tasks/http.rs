@@ -92,7 +92,8 @@ pub(super) fn compile(builder: &mut Builder<'_>, pointer: &str, call: &HttpCall)
 
 fn compile_body(builder: &mut Builder<'_>, pointer: &str, body: &serde_json::Value) -> Option<Body> {
     let text = body.as_str().unwrap_or_default();
-    let composed = builder.with_variables(Stage::TaskBody, pointer, |names| Composition::of_text(text, names, Place::Plain));
+    let composed =
+        builder.with_variables(Stage::TaskBody, pointer, |names| Composition::of_text(text, names, Place::Plain));
     match composed? {
         Some(composition) => Some(Body::Text(composition)),
         None => builder.value(pointer, body).map(Body::Value),

@@ -31,6 +31,7 @@ pub(super) fn compile(builder: &mut Builder<'_>, pointer: &str, call: &ToolCall)
     let argument = |(name, value): (&String, &serde_json::Value)| {
         let template = match call.place_of(name, builder.workflow) {
             Some(place) => builder.placed(pointer, value, place),
+            None if call.server == "sql" && name == "parameters" => builder.parameters(pointer, value),
             None => builder.value(pointer, value),
         };
         Some((name.clone(), template?))
