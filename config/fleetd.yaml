@@ -211,6 +211,9 @@ services:
     # Such as https://acme-v02.api.letsencrypt.org/directory
     directory: null
     email: null
+    # For an authority that requires external account binding: the id of the key, and the HMAC key itself.
+    key-id: null
+    key: null
 
 store:
   # Below this free disk space, in bytes, the node refuses new work. Below half of it on the leader, running jobs wait.

@@ -15,6 +15,8 @@ use crate::harness::services::{SERVICE_BOUND, host_of, signal, web};
 use crate::harness::tool::words;
 use crate::harness::wait::until;
 
+/// The key for the external account binding at pebble.
+const ACCOUNT_KEY: &str = "YSBrZXkgZm9yIHRoZSB0ZXN0IG9mIGFuIGF1dGhvcml0eT8_";
 const HOST: &str = "shop.test";
 /// The user `eve` with the password `third`.
 const USERS: &str = "eve:{SHA}NPszALmne+vcmI7D7dDUpqQqJvk=";
@@ -125,6 +127,8 @@ fn start_pebble(lan: &Lan) -> (Pebble, Value) {
         "httpPort": 80,
         "tlsPort": 443,
         "certificateValidityPeriod": 24,
+        "externalAccountBindingRequired": true,
+        "externalAccountMACKeys": { "shop": ACCOUNT_KEY },
     } });
 
     let mut names = lan.command(3, "pebble-challtestsrv");
@@ -147,7 +151,7 @@ fn start_pebble(lan: &Lan) -> (Pebble, Value) {
 
     let settings = json!({
         "robot": { "allow": { "shell": true }, "tls": { "ca-files": [certificate] }, "no-proxy": ["*"] },
-        "services": { "acme": { "directory": format!("https://{address}:14000/dir"), "email": "ops@shop.test" } },
+        "services": { "acme": { "directory": format!("https://{address}:14000/dir"), "email": "ops@shop.test", "key-id": "shop", "key": ACCOUNT_KEY } },
     });
     (Pebble(children.into()), settings)
 }

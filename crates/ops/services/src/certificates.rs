@@ -15,7 +15,7 @@ use fleet_site_access::cipher::Cipher;
 use fleet_site_access::documents::{self, Changes, Document, Stored};
 use serde::{Deserialize, Serialize};
 
-pub use self::acme::Acme;
+pub use self::acme::{AccountBinding, Acme};
 use crate::{IncidentEntry, Shared};
 
 /// The pause between two looks for a certificate that is due.

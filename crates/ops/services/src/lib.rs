@@ -41,7 +41,7 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 pub use agent::Machine;
-pub use certificates::Acme;
+pub use certificates::{AccountBinding, Acme};
 pub use incidents::IncidentEntry;
 pub use local::Local;
 

@@ -13,8 +13,8 @@ use fleet_site_access::documents::{self, Changes, Document};
 use http_body_util::{BodyExt, Limited};
 use hyper::{Request, Response};
 use instant_acme::{
-    Account, AuthorizationStatus, BodyWrapper, BytesResponse, ChallengeType, HttpClient, Identifier, NewAccount,
-    NewOrder, Order, OrderStatus, RetryPolicy,
+    Account, AuthorizationStatus, BodyWrapper, BytesResponse, ChallengeType, ExternalAccountKey, HttpClient,
+    Identifier, NewAccount, NewOrder, Order, OrderStatus, RetryPolicy,
 };
 use serde::{Deserialize, Serialize};
 use x509_parser::pem::parse_x509_pem;
@@ -38,6 +38,23 @@ pub struct Acme {
     pub directory: String,
     /// The address to which it sends its warnings.
     pub email: Option<String>,
+    /// The customer's account, if the authority requires one.
+    pub binding: Option<AccountBinding>,
+}
+
+/// The key with which a new account proves to which customer it belongs (RFC 8555 §7.3.4). `Debug` does not print it.
+#[derive(Clone, PartialEq, Eq)]
+pub struct AccountBinding {
+    /// The authority's id of the key.
+    pub key_id: String,
+    /// The bytes of the key.
+    pub key: Vec<u8>,
+}
+
+impl std::fmt::Debug for AccountBinding {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.debug_struct("AccountBinding").field("key_id", &self.key_id).finish_non_exhaustive()
+    }
 }
 
 /// The site's account at an authority.
@@ -78,7 +95,10 @@ impl Acme {
         let contact = self.email.as_ref().map(|email| format!("mailto:{email}"));
         let contact = Vec::from_iter(contact.as_deref());
         let new = NewAccount { contact: &contact, terms_of_service_agreed: true, only_return_existing: false };
-        let (account, credentials) = builder.create(&new, self.directory.clone(), None).await.map_err(refused)?;
+        let binding =
+            self.binding.as_ref().map(|binding| ExternalAccountKey::new(binding.key_id.clone(), &binding.key));
+        let (account, credentials) =
+            builder.create(&new, self.directory.clone(), binding.as_ref()).await.map_err(refused)?;
 
         let credentials = serde_json::to_string(&credentials).map_err(|error| refused(error.into()))?;
         let mut changes = Changes::default();

@@ -2,8 +2,10 @@
 
 use std::net::IpAddr;
 
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use fleet_effects::{JsonClient, Limits};
-use fleet_services::Acme;
+use fleet_services::{AccountBinding, Acme};
 use ipnet::IpNet;
 use serde_json::Value;
 
@@ -47,8 +49,22 @@ fn read_acme(mut section: Section<'_>) -> Option<Acme> {
     if directory.as_ref().map_or(email.is_some(), |directory| !JsonClient::accepts(directory)) {
         section.problems.push("services.acme.directory: expected the address of a directory, with https://".to_owned());
     }
+    let binding = read_binding(&mut section);
     section.finish();
-    directory.map(|directory| Acme { directory, email })
+    directory.map(|directory| Acme { directory, email, binding })
+}
+
+fn read_binding(section: &mut Section<'_>) -> Option<AccountBinding> {
+    let key_id = section.string("key-id");
+    let key = section.string("key").map(|key| URL_SAFE_NO_PAD.decode(key.trim().trim_end_matches('=')));
+    let problem = match (key_id, key) {
+        (None, None) => return None,
+        (Some(key_id), Some(Ok(key))) => return Some(AccountBinding { key_id, key }),
+        (_, Some(Err(_))) => "services.acme.key: expected the HMAC key as the authority shows it, in base64url",
+        _ => "services.acme: `key-id` and `key` need each other",
+    };
+    section.problems.push(problem.to_owned());
+    None
 }
 
 pub(super) fn read_limits(mut section: Section<'_>) -> Limits {
