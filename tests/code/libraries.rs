@@ -2,10 +2,12 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Stdio;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use serde_json::json;
+use tokio::io::{AsyncBufReadExt, BufReader};
 
 use super::fleet::CodeFleet;
 use super::language::Language;
@@ -99,6 +101,46 @@ async fn libraries_are_installed_once_per_robot(language: Language) {
 in_each_language! {
     #[ignore = "needs Python 3.11, pip and Node.js 26"]
     libraries_are_installed_once_per_robot
+}
+
+/// Serves its folder with the certificate and the key in its argument, and prints its port.
+const TLS_SERVER: &str = "
+import http.server, ssl, sys
+context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+context.load_cert_chain(sys.argv[1])
+server = http.server.HTTPServer(('127.0.0.1', 0), http.server.SimpleHTTPRequestHandler)
+server.socket = context.wrap_socket(server.socket, server_side=True)
+print(server.server_port, flush=True)
+server.serve_forever()";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Python 3.11 and Node.js 26"]
+async fn installer_trusts_the_authority_in_the_variable_of_its_node() {
+    let mut fleet = CodeFleet::start("authority", Language::TypeScript, 1).await;
+    let folder = fleet.cluster.root().join("library");
+    let archive = build_library(Language::TypeScript, &folder);
+    let own = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+    let authority = folder.join("authority.pem");
+    write(&authority, &own.cert.pem());
+    write(&folder.join("server.pem"), &(own.cert.pem() + &own.signing_key.serialize_pem()));
+
+    let mut server = tokio::process::Command::from(command("python3", &folder));
+    server.args(["-c", TLS_SERVER, "server.pem"]).stdout(Stdio::piped()).stderr(Stdio::null());
+    let mut server = server.kill_on_drop(true).spawn().unwrap();
+    let port = BufReader::new(server.stdout.take().unwrap()).lines().next_line().await.unwrap().unwrap();
+
+    let url = format!("https://127.0.0.1:{port}/{archive}");
+    declare(&fleet, "library", "", &json!({"type": "module", "dependencies": {"greeter": url}}));
+    // This is the home of `fleetctl`, and not that of the robot.
+    write(&fleet.sources().join(".npmrc"), &format!("cafile={}\n", authority.display()));
+    succeed(command("npm", &fleet.sources()).args(["install", "--package-lock-only"]));
+    fleet.deploy("library").await;
+
+    fleet.cluster.nodes[0].kill();
+    fleet.cluster.nodes[0].machine.launcher.push(format!("NODE_EXTRA_CA_CERTS={}", authority.display()));
+    fleet.restart(&[0]).await;
+    let job = fleet.submit("test/library", &json!({}), &[]).await;
+    assert_eq!(fleet.output(&job).await, "Hello from a library");
 }
 
 const IMAGE: &str = "localhost/interpreter:1";

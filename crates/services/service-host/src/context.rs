@@ -25,7 +25,7 @@ impl Context {
     pub(crate) fn new(directory: &Path, settings: Settings) -> Self {
         let [path, home, lang] = settings.environment.clone();
         let supervisor = Supervisor::new(Options {
-            environment: BaseEnvironment { path, home, lang },
+            environment: BaseEnvironment { path, home, lang, authority_files: Vec::new() },
             engine_variables: settings.engine_variables.clone(),
             user: settings.user.clone(),
             reserved: settings.reserved.clone(),

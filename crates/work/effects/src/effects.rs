@@ -109,6 +109,9 @@ pub struct Options {
     pub functions: Option<Functions>,
 }
 
+/// The variables in which npm, uv and pip look for the certificate authorities of a private index.
+const AUTHORITY_VARIABLES: [&str; 3] = ["NODE_EXTRA_CA_CERTS", "PIP_CERT", "SSL_CERT_FILE"];
+
 /// The machine's part of the environment of every child process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BaseEnvironment {
@@ -118,6 +121,8 @@ pub struct BaseEnvironment {
     pub home: String,
     /// `LANG`.
     pub lang: String,
+    /// The variables that name a file with certificate authorities. Only the installers of libraries get them.
+    pub authority_files: Vec<(String, String)>,
 }
 
 impl BaseEnvironment {
@@ -130,6 +135,10 @@ impl BaseEnvironment {
             path: variable("PATH", default.path),
             home: home.unwrap_or(default.home),
             lang: variable("LANG", default.lang),
+            authority_files: AUTHORITY_VARIABLES
+                .into_iter()
+                .filter_map(|name| Some((name.to_owned(), std::env::var(name).ok()?)))
+                .collect(),
         }
     }
 
@@ -146,7 +155,12 @@ impl BaseEnvironment {
 
 impl Default for BaseEnvironment {
     fn default() -> Self {
-        Self { path: "/usr/local/bin:/usr/bin:/bin".to_owned(), home: "/".to_owned(), lang: "C.UTF-8".to_owned() }
+        Self {
+            path: "/usr/local/bin:/usr/bin:/bin".to_owned(),
+            home: "/".to_owned(),
+            lang: "C.UTF-8".to_owned(),
+            authority_files: Vec::new(),
+        }
     }
 }
 

@@ -88,6 +88,9 @@ impl Processes {
                 let server = Server { command, arguments: &arguments, environment: &environment };
                 let mut launch = plan::launch_server(&self.options, &identity, server, String::new(), lease.end())?;
                 if let Some((workplace, role)) = job {
+                    if role == CodeRole::Installer {
+                        launch.environment.extend(self.options.environment.authority_files.iter().cloned());
+                    }
                     self.wall_in(&mut launch, workplace, role)?;
                 }
                 Launch { has_temporary_dir: true, ..launch }
@@ -134,7 +137,8 @@ impl Processes {
             }
             CodeRole::Installer => {
                 let settings = home.iter().flat_map(|home| INDEX_SETTINGS.map(|name| home.join(name)));
-                walls.read.extend(settings.filter_map(|path| path.canonicalize().ok()));
+                let authorities = self.options.environment.authority_files.iter().map(|(_, file)| PathBuf::from(file));
+                walls.read.extend(settings.chain(authorities).filter_map(|path| path.canonicalize().ok()));
                 walls.own.push(cache.clone());
                 launch.environment.push(variable("npm_config_cache", &cache.join("npm")));
             }
