@@ -5,6 +5,7 @@ pub(crate) const EDGES: &[(&str, &[&str])] = &[
     ("windows", &[]),
     ("os", &[]),
     ("text", &[]),
+    ("oauth", &["text"]),
     ("core", &["text"]),
     ("semantics", &[]),
     ("journal", &["core"]),
@@ -17,7 +18,7 @@ pub(crate) const EDGES: &[(&str, &[&str])] = &[
     ("tool-server", &["tables", "tool-api"]),
     ("browser", &["tool-server", "tool-support"]),
     ("desktop", &["ocr", "tool-server", "tool-support"]),
-    ("email", &["smtp", "tables", "text", "tool-server", "tool-support"]),
+    ("email", &["oauth", "smtp", "tables", "text", "tool-server", "tool-support"]),
     ("ocr", &["pdf", "tool-server", "tool-support"]),
     ("office", &["tables", "tool-server", "tool-support"]),
     ("pdf", &["tables", "tool-server", "tool-support"]),
@@ -44,7 +45,7 @@ pub(crate) const EDGES: &[(&str, &[&str])] = &[
     ("import", &["core", "workflow", "schedule"]),
     ("batch", &["core", "tables", "workflow", "import"]),
     ("code", &["core", "workflow"]),
-    ("effects", &["core", "semantics", "workflow", "code", "effect-api", "text", "tool-api"]),
+    ("effects", &["core", "semantics", "workflow", "code", "effect-api", "oauth", "text", "tool-api"]),
     ("store", &["core", "journal", "contracts"]),
     ("membership", &["core"]),
     ("replication", &["core", "semantics", "store"]),
@@ -58,7 +59,7 @@ pub(crate) const EDGES: &[(&str, &[&str])] = &[
     ("http-server", &["core", "protocol", "operations", "journal"]),
     ("listener", &["core", "protocol", "trust", "http-server"]),
     ("operations", &["core", "contracts", "journal", "protocol", "schedule", "tables"]),
-    ("rest", &["core", "contracts", "protocol", "operations", "http-server", "tool-api", "schedule"]),
+    ("rest", &["core", "contracts", "protocol", "operations", "http-server", "oauth", "tool-api", "schedule"]),
     ("manual", &[]),
     ("diagram", &["core", "workflow"]),
     ("editor", &["core", "workflow"]),
@@ -90,7 +91,7 @@ pub(crate) const EDGES: &[(&str, &[&str])] = &[
     ("service-host", &["core", "service-spec", "balancer", "effects", "protocol", "trust"]),
     (
         "accounts",
-        &["core", "http-server", "job-runtime", "protocol", "replication", "schedule", "site-access", "store", "trust"],
+        &["core", "job-runtime", "oauth", "protocol", "replication", "schedule", "site-access", "store", "trust"],
     ),
     (
         "triggers",
@@ -206,6 +207,7 @@ const SERVICES_USE: &[&str] = &[
 
 /// The areas of operations know the site and the checks, but neither each other nor the services for jobs.
 const OPERATIONS_USE: &[&str] = &[
+    "oauth",
     "contracts",
     "core",
     "journal",
@@ -316,6 +318,8 @@ pub(crate) const TECHNOLOGIES: &[(&str, &[&str])] = &[
     ("saphyr-parser", &["workflow"]),
     ("jsonc-parser", &["workflow"]),
     ("jsonschema", &["workflow", "batch", "operations", "schemas"]),
+    // Text is decoded in one place. The others read binary formats, or mask secrets in every encoding.
+    ("encoding_rs", &["text", "tables", "pdf", "effects"]),
     ("redb", &["store"]),
     ("landlock", &["effects"]),
     ("foca", &["membership"]),

@@ -7,10 +7,9 @@ mod claims;
 
 use std::sync::Arc;
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use fleet_job_runtime::JsonClient;
+use fleet_oauth::{Exchange, challenge};
 use fleet_protocol::pb::v1;
 use fleet_protocol::scope::Scope;
 use serde_json::Value;
@@ -73,7 +72,7 @@ impl Provider {
     /// The address that the provider's description has under `name`.
     async fn endpoint(&self, name: &str) -> Result<&str, Error> {
         let address = format!("{}/.well-known/openid-configuration", self.settings.issuer.trim_end_matches('/'));
-        let description = self.description.get_or_try_init(|| self.client.call(&address, None, None)).await;
+        let description = self.description.get_or_try_init(|| self.client.get(&address, None)).await;
         description.map_err(failed)?[name].as_str().ok_or_else(|| failed(format!("{address} has no `{name}`")))
     }
 
@@ -92,27 +91,21 @@ impl Provider {
     /// `Unauthenticated` if the provider does not confirm a person, `PermissionDenied` if no group has a role.
     pub async fn person(&self, code: &v1::ProviderCode) -> Result<Person, Error> {
         let ProviderSettings { client_id, client_secret, posts_secret, .. } = &self.settings;
-        let encoded = |text: &str| form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>();
-        let pair = client_secret.as_ref().map(|secret| format!("{}:{}", encoded(client_id), encoded(secret)));
-        let basic = pair.filter(|_| !posts_secret).map(|pair| format!("Basic {}", STANDARD.encode(pair)));
-        let mut fields = vec![
-            ("grant_type", "authorization_code"),
-            ("code", &code.code),
-            ("redirect_uri", &code.redirect_uri),
-            ("code_verifier", &code.verifier),
-        ];
-        fields.extend(basic.is_none().then_some(("client_id", client_id.as_str())));
-        fields.extend(client_secret.as_deref().filter(|_| *posts_secret).map(|secret| ("client_secret", secret)));
-        let tokens = self.client.call(self.endpoint("token_endpoint").await?, basic, Some(form(&fields))).await;
-        let tokens = tokens.map_err(failed)?;
-        let (token, nonce) =
-            (tokens["id_token"].as_str().unwrap_or_default(), fleet_http_server::session::challenge(&code.verifier));
+        let exchange = Exchange::of_code(&code.code, &code.redirect_uri, &code.verifier);
+        let exchange = match client_secret.as_deref() {
+            Some(secret) if !posts_secret => exchange.with_client_in_header(client_id, secret),
+            secret => exchange.with_client_in_form(client_id, secret),
+        };
+        let issued = self.client.exchange(self.endpoint("token_endpoint").await?, &exchange).await.map_err(failed)?;
+
+        let token = issued.id_token.as_deref().unwrap_or_default();
+        let nonce = challenge(&code.verifier);
         let mut known = claims::of_token(&self.settings, token, &nonce, SystemClock.now()).map_err(failed)?;
         if !claims::are_complete(&self.settings, &known)
             && let Ok(address) = self.endpoint("userinfo_endpoint").await
         {
-            let bearer = tokens["access_token"].as_str().map(|token| format!("Bearer {token}"));
-            claims::add(&mut known, self.client.call(address, bearer, None).await.map_err(failed)?);
+            let bearer = format!("Bearer {}", issued.access_token);
+            claims::add(&mut known, self.client.get(address, Some(bearer)).await.map_err(failed)?);
         }
         claims::person(&self.settings, &known)
     }

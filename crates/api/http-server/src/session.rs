@@ -22,11 +22,6 @@ const WANTED: &str = "fleet-page";
 /// The header with the CSRF token, in responses and in requests. Also the name of its field in forms.
 pub const CSRF: &str = "x-csrf-token";
 
-/// The PKCE challenge for the secret of a browser.
-pub fn challenge(verifier: &str) -> String {
-    URL_SAFE_NO_PAD.encode(Digest::of(verifier.as_bytes()).0)
-}
-
 /// The name of a cookie at the server that a request with `headers` is for. Browsers share cookies between ports.
 pub fn cookie_name(kind: &str, headers: &HeaderMap) -> String {
     let port = host(headers).rsplit_once(':').and_then(|(_, port)| port.parse::<u16>().ok());

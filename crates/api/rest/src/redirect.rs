@@ -4,7 +4,7 @@ use axum::Router;
 use axum::http::Uri;
 use axum::routing::get;
 use fleet_core::{Error, ErrorKind};
-use fleet_tool_api::oauth::{Denial, answer_browser};
+use fleet_oauth::{Denial, answer_browser};
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 

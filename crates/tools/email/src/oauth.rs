@@ -11,6 +11,7 @@ use std::path::PathBuf;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use fleet_oauth::Exchange;
 use fleet_tool_server::Failure;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -141,7 +142,7 @@ impl Grant {
             None => vec![("grant_type", "client_credentials")],
         };
         fields.extend(self.scope.as_deref().map(|scope| ("scope", scope)));
-        let issued = self.client.exchange(endpoint, &fields).await?;
+        let issued = self.client.exchange(endpoint, Exchange::new(&fields)).await?;
         store.write(Kept {
             access_token: issued.access_token.clone(),
             expires_at: now.saturating_add_unsigned(issued.lifetime.as_secs()),

@@ -44,10 +44,10 @@ pub use fleet_code::language_of;
 pub use fleet_effect_api::{
     EffectContext, EffectReport, Grace, Interruption, Lease, LeaseKeeper, Stopper, WorkflowAuthor, Workplace,
 };
+pub use fleet_tool_api::BrowserDefaults;
 pub use fleet_tool_api::disk::PARTIAL_PREFIX;
 pub use fleet_tool_api::reserved::{Extent, Reach, ReservedFolders};
 pub use fleet_tool_api::walls::{Access, Walls, real_path};
-pub use fleet_tool_api::{BrowserDefaults, oauth};
 
 pub use effects::{BaseEnvironment, Effects, Options};
 pub use error::Error;

@@ -5,7 +5,6 @@
 mod browser_defaults;
 pub mod disk;
 mod media_type;
-pub mod oauth;
 pub mod protocol;
 mod reply;
 pub mod reserved;

@@ -11,7 +11,7 @@ pub mod stdio;
 mod toolset;
 
 pub use fleet_tool_api::{
-    BrowserDefaults, FILE_BYTES_MAX, Failure, FailureKind, File, Reply, WARNING_DETAILS, Warning, WarningKind, oauth,
+    BrowserDefaults, FILE_BYTES_MAX, Failure, FailureKind, File, Reply, WARNING_DETAILS, Warning, WarningKind,
     with_warnings, without_lone_surrogates,
 };
 pub use toolset::{Call, Description, Server, State, Toolset};

@@ -2,11 +2,9 @@
 //!
 //! The verifier is stored with the connection. So any node can finish the sign-in, and the code is useless to whoever sees it.
 
-use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use fleet_core::{Digest, Error, ErrorKind};
+use fleet_core::{Error, ErrorKind};
 use fleet_effects::connections::Auth;
-use fleet_effects::oauth::Issued;
+use fleet_oauth::{Exchange, Issued, challenge};
 use fleet_protocol::client::until_led;
 use fleet_protocol::pb::v1;
 use reqwest::Url;
@@ -31,7 +29,7 @@ impl ConnectionKeeper {
 
         let state = format!("{}.{}.{}", self.site().name(), name.replace('/', "."), random_text());
         let verifier = random_text();
-        let challenge = URL_SAFE_NO_PAD.encode(Digest::of(verifier.as_bytes()).0);
+        let challenge = challenge(&verifier);
         let sign_in = SignIn { state: state.clone(), verifier, redirect_uri: redirect_uri.clone() };
         let store = |record: &mut Record, stored: &mut Confidential| {
             stored.sign_in = Some(sign_in);
@@ -73,13 +71,8 @@ impl ConnectionKeeper {
         let (known, Confidential { secret, sign_in, .. }) = self.read(name).await?;
         let sign_in = sign_in.filter(|sign_in| sign_in.state == *state).ok_or_else(over)?;
 
-        let fields = [
-            ("grant_type", "authorization_code"),
-            ("code", code),
-            ("redirect_uri", &sign_in.redirect_uri),
-            ("code_verifier", &sign_in.verifier),
-        ];
-        let issued = self.client.request(&known.settings, &secret, &fields).await?.map_err(|refusal| {
+        let grant = Exchange::of_code(code, &sign_in.redirect_uri, &sign_in.verifier);
+        let issued = self.client.request(&known.settings, &secret, grant).await?.map_err(|refusal| {
             failed(format!("the provider refuses the sign-in ({})", refusal.text))
                 .with_next_step("Check `clientId` and the secret, and sign in again.")
         })?;
@@ -125,9 +118,6 @@ fn failed(message: impl Into<String>) -> Error {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
-    use fleet_effects::oauth::read_tokens;
     use serde_json::json;
 
     use super::*;
@@ -137,7 +127,7 @@ mod tests {
 
     fn verdict(asked: &str, granted: Option<&str>) -> Result<(), String> {
         let body = json!({ "access_token": "a", "scope": granted }).to_string();
-        let Ok(issued) = read_tokens(200, body.as_bytes(), Duration::ZERO) else { panic!("it has a token") };
+        let Ok(issued) = Exchange::of_code("", "", "").read(200, body.as_bytes()) else { panic!("it has a token") };
         require_scopes(asked, &issued).map_err(|error| error.to_string())
     }
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 use fleet_core::error::chain;
 use fleet_core::{BootInstant, Clock, Digest, Error, ErrorKind, SystemClock};
 use fleet_effects::connections::Auth;
-use fleet_effects::oauth::Issued;
+use fleet_oauth::{Exchange, Issued};
 use fleet_protocol::client::until_led;
 use parking_lot::Mutex;
 use tokio::sync::OwnedMutexGuard;
@@ -137,8 +137,7 @@ impl ConnectionKeeper {
             self.update(name, note_intent).await?;
         }
 
-        let fields: Vec<(&str, &str)> = fields.iter().map(|(name, value)| (*name, value.as_str())).collect();
-        let outcome = self.client.request(&known.settings, &secret, &fields).await?;
+        let outcome = self.client.request(&known.settings, &secret, Exchange::new(&fields)).await?;
 
         // After an attempt with an unknown outcome, the change may already be there.
         let store = |record: &mut Record, stored: &mut Confidential| {

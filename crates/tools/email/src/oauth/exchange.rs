@@ -1,21 +1,15 @@
 //! One request to the address that issues tokens. It follows no redirect, because the request has the credentials.
 
-use std::time::Duration;
-
-use fleet_tool_server::oauth::{Issued, read_tokens};
+use fleet_oauth::{Denial, Exchange, Issued};
 use fleet_tool_server::{Failure, FailureKind};
 use fleet_tool_support::endpoint::{BAD_CERTIFICATE, Endpoint, describe};
 use reqwest::header::{ACCEPT, CONTENT_TYPE};
 use reqwest::{StatusCode, redirect};
-use url::{Host, Url, form_urlencoded};
+use url::{Host, Url};
 
 use super::provider::explain;
 
 const RESPONSE_BYTES_MAX: usize = 256 << 10;
-/// The lifetime of a token whose provider names none.
-const LIFETIME_DEFAULT: Duration = Duration::from_secs(300);
-/// The fields of a request that no error may quote.
-const SECRET_FIELDS: [&str; 3] = ["client_secret", "refresh_token", "code"];
 
 /// An application that is registered at a provider.
 pub(super) struct Client {
@@ -31,22 +25,20 @@ impl Client {
         Ok(Self { url: url.ok_or("`oauth.tokenUrl` must be an address that begins with https://")?, id, secret })
     }
 
-    /// Exchanges the grant in `fields` for tokens. `endpoint` has the trusted authorities.
-    pub(super) async fn exchange(&self, endpoint: &Endpoint, fields: &[(&str, &str)]) -> Result<Issued, Failure> {
-        let mut fields = [fields, &[("client_id", self.id.as_str())]].concat();
-        fields.extend(self.secret.as_deref().map(|secret| ("client_secret", secret)));
-        let form = form_urlencoded::Serializer::new(String::new()).extend_pairs(&fields).finish();
+    /// Exchanges `grant` for tokens. `endpoint` has the trusted authorities.
+    pub(super) async fn exchange(&self, endpoint: &Endpoint, grant: Exchange) -> Result<Issued, Failure> {
+        let exchange = grant.with_client_in_form(&self.id, self.secret.as_deref());
+        let form = exchange.form();
         let response = self.post(endpoint.tls_config()?, form).await.map_err(|error| match describe(&error) {
             reason if reason.contains(BAD_CERTIFICATE) => {
                 (FailureKind::Denied, format!("{reason}; `caFile` must also have the authority of this address"))
             }
             reason => (FailureKind::Unreachable, reason),
         });
-        response.and_then(|(status, body)| read(status, &body)).map_err(|(kind, mut reason)| {
-            for (_, secret) in fields.iter().filter(|(name, _)| SECRET_FIELDS.contains(name)) {
-                let encoded: String = form_urlencoded::byte_serialize(secret.as_bytes()).collect();
-                reason = reason.replace(secret, "***").replace(&encoded, "***");
-            }
+        let issued = response.and_then(|(status, body)| {
+            exchange.read(status.as_u16(), &body).map_err(|denial| explained(status, &denial))
+        });
+        issued.map_err(|(kind, reason)| {
             Failure::new(kind, format!("cannot get a token from {}: {reason}", self.url.host_str().unwrap_or_default()))
         })
     }
@@ -55,7 +47,7 @@ impl Client {
     async fn post(&self, tls: rustls::ClientConfig, form: String) -> Result<(StatusCode, Vec<u8>), reqwest::Error> {
         let client = reqwest::Client::builder().tls_backend_preconfigured(tls).redirect(redirect::Policy::none());
         let request = client.no_proxy().build()?.post(self.url.clone()).header(ACCEPT, "application/json");
-        let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded").body(form);
+        let request = request.header(CONTENT_TYPE, Exchange::CONTENT_TYPE).body(form);
         let (mut response, mut body) = (request.send().await.map_err(reqwest::Error::without_url)?, Vec::new());
         while body.len() < RESPONSE_BYTES_MAX
             && let Some(chunk) = response.chunk().await?
@@ -74,15 +66,11 @@ fn is_loopback(url: &Url) -> bool {
     }
 }
 
-fn read(status: StatusCode, body: &[u8]) -> Result<Issued, (FailureKind, String)> {
-    read_tokens(status.as_u16(), body, LIFETIME_DEFAULT).map_err(|denial| {
-        match (denial.error.as_str(), denial.is_passing(status.as_u16())) {
-            ("", true) => (FailureKind::Unreachable, format!("the provider replied {status}")),
-            ("", false) => {
-                (FailureKind::Invalid, format!("the reply {status} has no token; check `tokenUrl` or `tenant`"))
-            }
-            (error, true) => (FailureKind::Unreachable, explain(error, &denial.description)),
-            (error, false) => (FailureKind::Denied, explain(error, &denial.description)),
-        }
-    })
+fn explained(status: StatusCode, denial: &Denial) -> (FailureKind, String) {
+    match (denial.error.as_str(), denial.is_passing(status.as_u16())) {
+        ("", true) => (FailureKind::Unreachable, format!("the provider replied {status}")),
+        ("", false) => (FailureKind::Invalid, format!("the reply {status} has no token; check `tokenUrl` or `tenant`")),
+        (error, true) => (FailureKind::Unreachable, explain(error, &denial.description)),
+        (error, false) => (FailureKind::Denied, explain(error, &denial.description)),
+    }
 }

@@ -5,15 +5,12 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use aws_lc_rs::digest::{SHA256, digest};
 use axum::Router;
 use axum::http::Uri;
 use axum::routing::get;
-use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use clap::Args;
+use fleet_oauth::{Denial, Exchange, answer_browser, challenge};
 use fleet_tool_server::files::disk;
-use fleet_tool_server::oauth::{Denial, answer_browser};
 use fleet_tool_server::{Failure, FailureKind};
 use fleet_tool_support::endpoint::{Endpoint, Executor, Login};
 use fleet_tool_support::isolate::timed_out;
@@ -91,16 +88,10 @@ pub fn run(options: &Options) -> Result<Value, Failure> {
         page.query_pairs_mut()
             .extend_pairs([("response_type", "code"), ("client_id", &client.id), ("redirect_uri", &back)])
             .extend_pairs([("scope", scope), ("state", &state), ("code_challenge_method", "S256")])
-            .append_pair("code_challenge", &URL_SAFE_NO_PAD.encode(digest(&SHA256, verifier.as_bytes())));
+            .append_pair("code_challenge", &challenge(&verifier));
         note(&format!("Open this address in a browser on this machine, and sign in:\n{page}"));
         let code = receive_code(listener, state).await?;
-        let fields = [
-            ("grant_type", "authorization_code"),
-            ("code", &code),
-            ("redirect_uri", &back),
-            ("code_verifier", &verifier),
-        ];
-        let issued = client.exchange(&endpoint, &fields).await?;
+        let issued = client.exchange(&endpoint, Exchange::of_code(&code, &back, &verifier)).await?;
         let missing = "the provider has issued no refresh token; add `offline_access` to `--scope`";
         let refresh_token = issued.refresh_token.ok_or_else(|| Failure::new(FailureKind::Denied, missing))?;
         let oauth = OAuth { access_token: Some(issued.access_token), ..OAuth::default() };

@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use fleet_core::error::chain;
 use fleet_core::text::cut;
-use reqwest::{Client, Url, header, redirect};
+use fleet_oauth::{Exchange, Issued};
+use reqwest::{Client, RequestBuilder, StatusCode, Url, header, redirect};
 use serde_json::Value;
 
 use super::clients::IDLE_TIMEOUT;
@@ -55,25 +56,39 @@ impl JsonClient {
         url.scheme() == "https" || url.scheme() == "http" && is_local
     }
 
-    /// Reads `address`, or posts a `form` to it.
+    /// The JSON at `address`.
     ///
     /// # Errors
     /// The reason, for people.
-    pub async fn call(
-        &self,
+    pub async fn get(&self, address: &str, authorization: Option<String>) -> Result<Value, String> {
+        let (status, body) = Self::send(self.0.get(address), address, authorization).await?;
+        if !status.is_success() {
+            return Err(refusal(address, status, &String::from_utf8_lossy(&body)));
+        }
+        serde_json::from_slice(&body).map_err(|error| format!("{address} did not respond with JSON: {error}"))
+    }
+
+    /// The tokens that the provider at `address` issues for `exchange`.
+    ///
+    /// # Errors
+    /// The reason, for people.
+    pub async fn exchange(&self, address: &str, exchange: &Exchange) -> Result<Issued, String> {
+        let request = self.0.post(address).header(header::CONTENT_TYPE, Exchange::CONTENT_TYPE).body(exchange.form());
+        let (status, body) = Self::send(request, address, exchange.authorization()).await?;
+        exchange.read(status.as_u16(), &body).map_err(|denial| match denial.error.as_str() {
+            "" => refusal(address, status, "no token"),
+            error => refusal(address, status, format!("{error} {}", denial.description).trim_end()),
+        })
+    }
+
+    async fn send(
+        mut request: RequestBuilder,
         address: &str,
         authorization: Option<String>,
-        form: Option<String>,
-    ) -> Result<Value, String> {
+    ) -> Result<(StatusCode, Vec<u8>), String> {
         if !Self::accepts(address) {
             return Err(format!("{address} is not an address with https"));
         }
-        let mut request = match form {
-            Some(form) => {
-                self.0.post(address).header(header::CONTENT_TYPE, "application/x-www-form-urlencoded").body(form)
-            }
-            None => self.0.get(address),
-        };
         if let Some(authorization) = authorization {
             request = request.header(header::AUTHORIZATION, authorization);
         }
@@ -90,10 +105,10 @@ impl JsonClient {
                 return Err(format!("{address} responded with more than {RESPONSE_BYTES_MAX} bytes"));
             }
         }
-        if !response.status().is_success() {
-            let text = String::from_utf8_lossy(&body);
-            return Err(format!("{address} responded with {}: {}", response.status(), cut(&text, EXCERPT_BYTES_MAX)));
-        }
-        serde_json::from_slice(&body).map_err(|error| format!("{address} did not respond with JSON: {error}"))
+        Ok((response.status(), body))
     }
+}
+
+fn refusal(address: &str, status: StatusCode, text: &str) -> String {
+    format!("{address} responded with {status}: {}", cut(text, EXCERPT_BYTES_MAX))
 }

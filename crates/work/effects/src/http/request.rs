@@ -242,11 +242,6 @@ pub(crate) fn basic(name: &str, password: &str) -> Result<HeaderValue, ErrorObje
     credentials(format!("Basic {}", STANDARD.encode(format!("{name}:{password}"))))
 }
 
-/// The `Authorization` header of an OAuth client, whose id and secret are encoded like a form (RFC 6749 §2.3.1).
-pub(crate) fn client_basic(id: &str, secret: &str) -> Result<HeaderValue, ErrorObject> {
-    basic(&form(&[(id, "")]).replace('=', ""), &form(&[(secret, "")]).replace('=', ""))
-}
-
 /// Fields in the encoding of a form.
 pub(crate) fn form(fields: &[(impl AsRef<str>, impl AsRef<str>)]) -> String {
     // A query has the same encoding. The address is not sent.
@@ -256,7 +251,7 @@ pub(crate) fn form(fields: &[(impl AsRef<str>, impl AsRef<str>)]) -> String {
 }
 
 /// An `Authorization` header, marked as sensitive.
-fn credentials(text: String) -> Result<HeaderValue, ErrorObject> {
+pub(super) fn credentials(text: String) -> Result<HeaderValue, ErrorObject> {
     let mut value = HeaderValue::from_bytes(text.as_bytes()).map_err(|_| {
         wrong("invalid credentials", "the credentials have characters that are not valid in a header".to_owned())
     })?;
@@ -400,16 +395,5 @@ mod tests {
         let bearer = Authentication::Bearer { token: "t".to_owned().into() };
         assert_eq!(authorization(&bearer).unwrap().unwrap(), "Bearer t");
         assert!(authorization(&Authentication::Bearer { token: "a\nb".to_owned().into() }).is_err());
-    }
-
-    #[test]
-    fn oauth_client_is_encoded_like_a_form() {
-        let decoded = |id, secret| {
-            let header = client_basic(id, secret).unwrap();
-            let encoded = header.to_str().unwrap().strip_prefix("Basic ").unwrap().to_owned();
-            String::from_utf8(STANDARD.decode(encoded).unwrap()).unwrap()
-        };
-        assert_eq!(decoded("my:app", "a+b/c= d%é"), "my%3Aapp:a%2Bb%2Fc%3D+d%25%C3%A9");
-        assert_eq!(decoded("plain-id_1.0", "s3cret"), "plain-id_1.0:s3cret");
     }
 }

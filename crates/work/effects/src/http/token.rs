@@ -11,27 +11,27 @@ use std::time::Duration;
 
 use aws_lc_rs::digest::{SHA256, digest};
 use fleet_core::limits::RESOURCE_TIMEOUT;
+use fleet_oauth::{Exchange, Issued};
 use fleet_workflow::machine::effect::{TokenRequest, TokenSource};
 use fleet_workflow::machine::event::ErrorObject;
 use parking_lot::Mutex;
 use reqwest::header::AUTHORIZATION;
-use serde_json::{Map, Value};
+use serde_json::Value;
 use tokio::time::Instant;
 
 use super::request::{self, Prepared};
+use super::response::HttpResponse;
 use super::{HttpClient, Purpose};
 
 /// Most token requests whose tokens are in the cache.
 const GRANTS_MAX: usize = 256;
 /// A token is not used this long before it expires.
 const MARGIN: Duration = Duration::from_secs(30);
-/// Lifetime of a token without `expires_in`.
-const LIFE_DEFAULT: Duration = Duration::from_secs(60);
 /// Longest time a token stays in the cache.
 const LIFE_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 /// Path of a provider's configuration below its authority.
 const CONFIGURATION: &str = "/.well-known/openid-configuration";
-/// The field with the refresh token, in requests and responses.
+/// The field with the refresh token.
 const REFRESH_TOKEN: &str = "refresh_token";
 
 /// The error code for a refresh token that is not valid any more.
@@ -74,12 +74,10 @@ impl Grant {
     }
 
     /// Stores the tokens of a response.
-    fn keep(&mut self, token: &str, response: &Map<String, Value>) {
-        let seconds = response.get("expires_in").and_then(|life| life.as_u64().or_else(|| life.as_str()?.parse().ok()));
-        let life = seconds.map_or(LIFE_DEFAULT, Duration::from_secs).min(LIFE_MAX).saturating_sub(MARGIN);
-        self.access = Some((token.to_owned(), Instant::now() + life));
-        let refresh = response.get(REFRESH_TOKEN).and_then(Value::as_str);
-        self.refresh = refresh.map(str::to_owned).or(self.refresh.take());
+    fn keep(&mut self, issued: &Issued) {
+        let life = issued.lifetime.min(LIFE_MAX).saturating_sub(MARGIN);
+        self.access = Some((issued.access_token.clone(), Instant::now() + life));
+        self.refresh = issued.refresh_token.clone().or(self.refresh.take());
     }
 
     /// The fields of the next request: those of the author, with the newest refresh token.
@@ -160,49 +158,56 @@ impl HttpClient {
             TokenSource::Authority(authority) => self.discover(effect, authority).await?,
             TokenSource::Settings { .. } => return Err(unusable("the settings refer to another secret".to_owned())),
         };
-        let mut prepared = request::prepare_fields(&endpoint, &grant.fields(request.fields.expose()), request.is_json)?;
+        let fields = grant.fields(request.fields.expose());
+        let mut exchange = Exchange::new(&fields);
         if let Some((id, secret)) = request.client.expose() {
-            prepared.headers.insert(AUTHORIZATION, request::client_basic(id, secret)?);
+            exchange = exchange.with_client_in_header(id, secret);
         }
-        let response = self.request_object(&prepared).await.inspect_err(|error| {
+        let mut prepared = request::prepare_fields(&endpoint, &fields, request.is_json)?;
+        if let Some(authorization) = exchange.authorization() {
+            prepared.headers.insert(AUTHORIZATION, request::credentials(authorization)?);
+        }
+
+        let response = self.ask_provider(&prepared).await?;
+        let issued = exchange.read(response.status.as_u16(), response.text().as_bytes()).map_err(|denial| {
             // The token of the author may still be valid.
-            grant.refresh.take_if(|_| error.detail.as_deref().is_some_and(|detail| detail.ends_with(INVALID_GRANT)));
+            grant.refresh.take_if(|_| denial.error == INVALID_GRANT);
+            // The error enters the job's history, so it has none of the provider's own words.
+            match denial.code() {
+                None if response.status.is_success() => refused(&prepared, "the response has no `access_token`"),
+                code => refused(&prepared, returned(&response, code.unwrap_or_default()).trim_end()),
+            }
         })?;
-        let text = |key: &str| response.get(key).and_then(Value::as_str);
-        let token = text("access_token").ok_or_else(|| refused(&prepared, "the response has no `access_token`"))?;
-        grant.keep(token, &response);
+        grant.keep(&issued);
+
         let issuers = request.issuers.expose();
-        if !issuers.is_empty() && !issuer(token).is_some_and(|issuer| issuers.contains(&issuer)) {
+        if !issuers.is_empty() && !issuer(&issued.access_token).is_some_and(|issuer| issuers.contains(&issuer)) {
             grant.access = None;
             return Err(refused(&prepared, "the issuer of the token is not in `issuers`"));
         }
-        Ok(token.to_owned())
+        Ok(issued.access_token)
     }
 
     async fn discover(&self, effect: &str, authority: &str) -> Result<String, ErrorObject> {
         let prepared = request::prepare_get(effect, &format!("{authority}{CONFIGURATION}"))?;
-        let configuration = self.request_object(&prepared).await?;
-        let endpoint = configuration.get("token_endpoint").and_then(Value::as_str);
+        let response = self.ask_provider(&prepared).await?;
+        if !response.status.is_success() {
+            return Err(refused(&prepared, returned(&response, "").trim_end()));
+        }
+
+        let configuration: Value = serde_json::from_str(&response.text()).unwrap_or_default();
+        let endpoint = configuration["token_endpoint"].as_str();
         endpoint.map(str::to_owned).ok_or_else(|| refused(&prepared, "the configuration has no `token_endpoint`"))
     }
 
-    /// Sends a request and returns the JSON object in the response. An error contains only the status and the error
-    /// code, because the body may repeat credentials.
-    async fn request_object(&self, prepared: &Prepared) -> Result<Map<String, Value>, ErrorObject> {
+    async fn ask_provider(&self, prepared: &Prepared) -> Result<HttpResponse, ErrorObject> {
         let sent = tokio::time::timeout(RESOURCE_TIMEOUT, self.send(prepared, None, Purpose::Call)).await;
-        let response = sent.map_err(|_| refused(prepared, "the server did not respond in time"))??;
-        if !response.status.is_success() {
-            let body: Value = serde_json::from_str(&response.text()).unwrap_or_default();
-            let code = body.get("error").and_then(Value::as_str).filter(|code| is_code(code)).unwrap_or_default();
-            return Err(refused(prepared, format!("the server returned {} {code}", response.status).trim_end()));
-        }
-        serde_json::from_str(&response.text()).map_err(|_| refused(prepared, "the response is not a JSON object"))
+        sent.map_err(|_| refused(prepared, "the server did not respond in time"))?
     }
 }
 
-/// Whether a text has the form of an OAuth error code, such as `invalid_client`.
-fn is_code(text: &str) -> bool {
-    text.len() <= 64 && text.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_')
+fn returned(response: &HttpResponse, code: &str) -> String {
+    format!("the server returned {} {code}", response.status)
 }
 
 fn refused(prepared: &Prepared, why: &str) -> ErrorObject {
@@ -233,16 +238,25 @@ mod tests {
         }
     }
 
+    fn issued(seconds: u64, refresh_token: Option<&str>) -> Issued {
+        Issued {
+            access_token: "t".to_owned(),
+            refresh_token: refresh_token.map(str::to_owned),
+            lifetime: Duration::from_secs(seconds),
+            scope: None,
+            id_token: None,
+        }
+    }
+
     #[tokio::test(start_paused = true)]
     async fn access_token_is_cached_until_shortly_before_it_expires() {
-        let response = |life: u64| Map::from_iter([("expires_in".to_owned(), Value::from(life))]);
         let mut grant = Grant::default();
-        grant.keep("t", &response(90));
+        grant.keep(&issued(90, None));
         tokio::time::advance(Duration::from_secs(59)).await;
         assert_eq!(grant.access().as_deref(), Some("t"));
         tokio::time::advance(Duration::from_secs(1)).await;
         assert_eq!(grant.access(), None);
-        grant.keep("t", &response(u64::MAX));
+        grant.keep(&issued(u64::MAX, None));
         assert!(grant.access().is_some());
     }
 
@@ -253,9 +267,9 @@ mod tests {
         };
         let mut grant = Grant::default();
         assert_eq!(grant.fields(&fields("first")), fields("first"));
-        grant.keep("t", &Map::from_iter([(REFRESH_TOKEN.to_owned(), Value::from("second"))]));
+        grant.keep(&issued(90, Some("second")));
         assert_eq!(grant.fields(&fields("first")), fields("second"));
-        grant.keep("t", &Map::new());
+        grant.keep(&issued(90, None));
         assert_eq!(grant.fields(&fields("first")), fields("second"), "a response without one does not change it");
     }
 
@@ -264,7 +278,7 @@ mod tests {
         let tokens = Tokens::default();
         let access = |field: &str| tokens.grant(key_of(&request(field))).try_lock().expect("nobody has it").access();
         let keep = |field: &str| {
-            tokens.grant(key_of(&request(field))).try_lock().expect("nobody has it").keep("t", &Map::new());
+            tokens.grant(key_of(&request(field))).try_lock().expect("nobody has it").keep(&issued(90, None));
         };
         keep("a");
         assert_eq!(access("b"), None, "another request has another token");

@@ -61,9 +61,7 @@ fn encoded(segment: &Segment<'_>, before: &str, rules: ValueRules) -> Result<Str
         Position::Path if rules == ValueRules::Checked => {
             check_earlier(rules, text.contains(['/', '\\', '?', '#', '%'])).map(|()| text)
         }
-        Position::Path if text.contains('/') => Err(format!(
-            "has a slash, so it would be several segments of the address; end its expression with `| @uri` if the server takes an encoded slash, or with `| raw` if it is meant as a path"
-        )),
+        Position::Path if text.contains('/') => Err("has a slash, so it would be several segments of the address; end its expression with `| @uri` if the server takes an encoded slash, or with `| raw` if it is meant as a path".to_owned()),
         Position::Path => Ok(percent_encoded(&text)),
     }
 }
