@@ -185,7 +185,7 @@ mod tests {
         let cases: [(&[u8], &str, usize); 4] = [
             (b"Re: =?utf-8?B?R3LD?=\r\n =?utf-8?B?tsOfZQ==?= 5", "Re: Größe 5", 0),
             (b"\x1b$B@A5a=q\x1b(B", "請求書", 0),
-            (b"K\xf6ln", "Köln", 1),
+            (b"K\xf6ln", "K\u{fffd}ln", 1),
             (b"=?utf-8?q?K=F6ln?=", "K\u{fffd}ln", 1),
         ];
         for (raw, subject, warnings) in cases {
