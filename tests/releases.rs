@@ -13,3 +13,4 @@ mod office;
 mod opening;
 mod tool;
 mod upgrade;
+mod values;

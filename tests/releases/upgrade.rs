@@ -78,11 +78,11 @@ impl Run {
     }
 }
 
-fn earlier_program() -> PathBuf {
+pub(super) fn earlier_program() -> PathBuf {
     PathBuf::from(std::env::var_os(EARLIER).expect("it names the fleetd of an earlier release"))
 }
 
-async fn until_marked(node: &TestNode) {
+pub(super) async fn until_marked(node: &TestNode) {
     let marked = format!("older programs now refuse this data directory gate={SCHEMA_VERSION}");
     until(&format!("{} to mark its store", node.name), START_BOUND, || async {
         node.all_logs().contains(&marked).then_some(()).ok_or_else(|| node.log_tail())
