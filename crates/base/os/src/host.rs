@@ -20,6 +20,12 @@ pub fn home() -> Option<PathBuf> {
     std::env::var_os(if cfg!(windows) { "USERPROFILE" } else { "HOME" }).map(PathBuf::from)
 }
 
+/// Keeps the power plan of Windows from putting this machine to sleep, until the result is dropped.
+#[must_use]
+pub fn stay_awake(reason: &str) -> Option<impl Send + use<>> {
+    system::stay_awake(reason)
+}
+
 /// Time since boot including sleep, so that a lease also expires while the machine sleeps.
 pub fn boot_time() -> Duration {
     system::boot_time()

@@ -12,6 +12,7 @@ pub mod desktop;
 pub mod files;
 pub mod job;
 pub mod machine;
+pub mod power;
 pub mod sandbox;
 pub mod sign_in;
 

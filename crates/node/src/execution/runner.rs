@@ -170,6 +170,7 @@ pub(crate) async fn run(
     control: mpsc::Receiver<Control>,
     send: &(dyn Fn(Box<Records>) + Send + Sync),
 ) -> EndKind {
+    let _awake = fleet_os::host::stay_awake("Fleet is running a job");
     let committed = job.journal_len();
     let mut execution = Execution {
         deps,

@@ -26,6 +26,10 @@ pub(crate) fn description() -> String {
     [names.sysname(), names.release(), names.machine()].map(|name| name.to_string_lossy()).join(" ")
 }
 
+pub(crate) fn stay_awake(_: &str) -> Option<File> {
+    None
+}
+
 pub(crate) fn boot_time() -> Duration {
     read_clock(ClockId::Boottime)
 }

@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::fs::{File, Metadata, OpenOptions};
 use std::io;
+use std::os::windows::io::OwnedHandle;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::time::Duration;
 
 use fleet_windows::access::{self, own_account};
-use fleet_windows::{clock, files, machine, sandbox};
+use fleet_windows::{clock, files, machine, power, sandbox};
 
 use crate::disk::{FileId, Space, folder_of};
 
@@ -32,6 +33,11 @@ pub(crate) fn host_name() -> String {
 
 pub(crate) fn description() -> String {
     format!("Windows {} {}", machine::version(), std::env::consts::ARCH)
+}
+
+/// A job can also run without it, and recovers from a sleep as from any loss of its robot.
+pub(crate) fn stay_awake(reason: &str) -> Option<OwnedHandle> {
+    power::require_system(reason).ok()
 }
 
 pub(crate) fn boot_time() -> Duration {
