@@ -10,7 +10,7 @@ pub(crate) const EDGES: &[(&str, &[&str])] = &[
     ("semantics", &[]),
     ("journal", &["core"]),
     ("contracts", &["core", "journal"]),
-    ("workflow", &["core", "semantics", "journal", "contracts"]),
+    ("workflow", &["core", "semantics", "journal", "contracts", "text"]),
     ("effect-api", &["core", "semantics", "journal"]),
     ("tables", &["text"]),
     ("smtp", &[]),

@@ -4,7 +4,7 @@ import json
 import os
 from unittest import mock
 
-from support import Case, Node, holder, native, run, script, shell, until, windows, workflow
+from support import Case, holder, native, run, script, shell, until, windows, workflow
 
 PRINT_ARGUMENTS = "import json, sys; print(json.dumps(sys.argv[1:]))"
 HOSTILE = [
@@ -25,13 +25,12 @@ def writing(text, encoding, stream="stdout"):
     return script("python", f"import sys; sys.{stream}.buffer.write({text!r}.encode({encoding!r}))")
 
 
-class Processes(Case):
-    def warns(self, *tasks):
-        """For each task, whether the run warns about its encoding."""
-        ended = self.attempt(*tasks)
-        self.assertEqual(ended.returncode, 0, ended.stderr)
-        return [f"task{number}: the output fits several encodings" in ended.stderr for number in range(len(tasks))]
+def printing_in(encoding, task):
+    task.setdefault("metadata", {}).setdefault("fleet", {})["encoding"] = encoding
+    return task
 
+
+class Processes(Case):
     def test_script_gets_each_argument_unchanged(self):
         node = "console.log(JSON.stringify(process.argv.slice(2)))"
         for language, code in [("python", PRINT_ARGUMENTS), ("js", node)]:
@@ -81,48 +80,36 @@ class Processes(Case):
         self.assertIn("platform: linux", self.refusal({"run": {"shell": {"command": "echo x > hacked"}}}))
         self.assertFalse((self.folder / "hacked").exists())
 
-    def test_output_in_any_encoding_is_text(self):
-        for encoding in ["utf-8", "utf-8-sig", "oem", "ansi", "utf-16", "utf-16-le"]:
-            code = f"import sys; sys.stdout.buffer.write('Größe\\r\\n'.encode('{encoding}'))"
-            self.assertEqual(self.result(script("python", code)), "Größe\n", encoding)
+    def test_output_in_utf8_or_with_a_mark_is_text(self):
+        for encoding in ["utf-8", "utf-8-sig", "utf-16"]:
+            self.assertEqual(self.result(writing("Größe\r\n", encoding)), "Größe\n", encoding)
         self.assertEqual(self.result(script("python", "print('5 € 日本')")), "5 € 日本\n")
 
-    def test_only_a_guessed_code_page_gets_a_warning(self):
-        guessed = [writing("5 €\r\n", "ansi"), writing("a\u2013b\r\n", "ansi"), writing("Größe\r\n", "oem")]
-        outside_result = writing("5 €\r\n", "ansi", "stderr")
-        self.assertEqual(self.warns(*guessed, outside_result, writing("Größe\r\n", "utf-8")), [True] * 3 + [False] * 2)
-
-    def test_replaced_character_gets_a_warning(self) -> None:
-        self.assertEqual(self.warns(writing("M\ufffdller\r\n", "utf-8")), [True])
+    def test_other_output_needs_its_encoding(self):
+        for encoding in ["cp1252", "cp850", "utf-16-le"]:
+            task = writing("Größe\r\n", encoding)
+            self.assertIn("`encoding`", self.refusal(task))
+            self.assertEqual(self.result(printing_in(encoding, task)), "Größe\n", encoding)
+        self.assertEqual(self.result(writing("5 €\r\n", "ansi", "stderr")), "")
 
     def test_python_in_a_command_keeps_the_encoding_of_its_files(self) -> None:
         self.save("import sys; print(sys.flags.utf8_mode, 'Größe')", "mode.py")
-        self.assertEqual(self.result(shell("cmd", "python mode.py >mode.txt\npython mode.py")), "0 Größe\n")
+        task = printing_in("windows-1252", shell("cmd", "python mode.py >mode.txt\npython mode.py"))
+        self.assertEqual(self.result(task), "0 Größe\n")
         self.assertEqual((self.folder / "mode.txt").read_text("cp1252"), "0 Größe\n")
         self.assertEqual(self.result(shell("cmd", "python mode.py", environment={"PYTHONUTF8": "1"})), "1 Größe\n")
 
-    def test_secret_is_masked_in_each_code_page(self) -> None:
+    def test_secret_is_masked_in_each_encoding(self) -> None:
         self.enterContext(mock.patch.dict(os.environ, FLEET_SECRET_WORD="GeheimÖl77"))
-        # The last byte keeps the line from being read as UTF-8.
-        line = r"sys.argv[1].encode(page) + b' \xfc\r\n'"
-        code = f"import sys\nfor page in 'ansi', 'oem', 'utf-8': sys.stdout.buffer.write({line})"
+        line = r"sys.argv[1].encode(page) + b' \r\n'"
+        pages = ["ansi", "oem", "utf-8", "utf-16-le"]
+        code = f"import sys\nfor page in {pages}: sys.stderr.buffer.write({line})\nsys.exit(1)"
         task = script("python", code, arguments=["${ $secrets.word }"])
         file = self.save(workflow(task) | {"use": {"secrets": ["word"]}})
-        printed = self.json_of(run([*windows("fleetctl"), "run", native(file), "-o", "json"], cwd=self.folder))
-        self.assertEqual(printed.split()[::2], ["***"] * 3)
-
-    def test_utf16_that_may_be_missed_gets_a_warning(self):
-        missed = [writing(text, "utf-16-le") for text in ["Привет", "日本"]]
-        certain = [writing("Привет\r\n", "utf-16-le"), writing("日本", "utf-16"), writing("日本", "utf-8")]
-        self.assertEqual(self.warns(*missed, *certain), [True, True, False, False, False])
-
-    def test_job_shows_the_warning_about_its_encoding(self):
-        node = Node(self, "desk", "start")
-        until("the node is ready", lambda: node.control("status").returncode == 0)
-        self.json_of(node.control("workflow", "deploy", native(self.save(workflow(writing("5 €\r\n", "ansi"))))))
-        job = self.json_of(node.control("submit", "test/it"))["jobId"]
-        self.assertEqual(node.control("job", "watch", job).returncode, 0)
-        self.assertIn("write UTF-8 (ambiguous)", node.control("job", "get", job).stdout)
+        ended = run([*windows("fleetctl"), "run", native(file)], cwd=self.folder)
+        printed = (ended.stdout + ended.stderr).replace("\0", "").replace("\\u0000", "")
+        self.assertGreaterEqual(printed.count("***"), 4, printed)
+        self.assertNotIn("Geheim", printed)
 
     def test_large_input_and_output_arrive_whole(self):
         text = "".join(f"line {number} ä\n" for number in range(30_000))

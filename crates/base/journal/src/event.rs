@@ -22,7 +22,7 @@ pub struct EffectPath(pub String);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum ProcessWarning {
-    /// The output in it could also be read in another encoding.
+    /// The output in it could also be read in another encoding. Only stored journals have it.
     GuessedEncoding,
     /// Programs that the process had started were still running, and were killed.
     KilledDescendants,

@@ -55,6 +55,14 @@ impl Encoding {
         [UTF_16LE, UTF_16BE].map(Kind::Web).contains(&self.0)
     }
 
+    /// A decoder that remembers the start of a character. A code page of DOS needs none.
+    pub(crate) fn decoder(self) -> Option<encoding_rs::Decoder> {
+        match self.0 {
+            Kind::Web(encoding) => Some(encoding.new_decoder_without_bom_handling()),
+            Kind::Dos(_) => None,
+        }
+    }
+
     /// The text in `bytes`, or the text before the first one that is not valid.
     pub(crate) fn decode(self, bytes: &[u8]) -> Result<Cow<'_, str>, String> {
         let encoding = match self.0 {

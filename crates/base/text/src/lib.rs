@@ -4,11 +4,13 @@
 //! for somebody. A byte that is not valid is an error, never a replacement character.
 
 mod encoding;
+mod stream;
 
 use std::borrow::Cow;
 use std::fmt;
 
 pub use self::encoding::Encoding;
+pub use self::stream::Transcoder;
 
 /// Why bytes are not text. It contains no part of them, because they may be secret.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -431,6 +431,7 @@ impl JobMachine for OneCommand {
             environment: Vec::new().into(),
             returns: ProcessReturn::Stdout,
             awaits: true,
+            encoding: Default::default(),
         });
         let path = EffectPath("/do/0".to_owned());
         vec![Command::Start { task: path.0.clone(), path, effect, on_lost: OnLost::Retry, deadline_ms: None }]

@@ -176,6 +176,7 @@ fn program_beyond_the_share_of_its_job_is_not_journaled_as_started() {
         environment: Vec::new().into(),
         returns: ProcessReturn::None,
         awaits: true,
+        encoding: Default::default(),
     });
     let (task, on_lost) = ("/do/0".to_owned(), OnLost::Fail);
     let command = |name| Command::Start {

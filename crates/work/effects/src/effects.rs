@@ -708,6 +708,7 @@ mod tests {
             environment: Vec::new().into(),
             returns: ProcessReturn::None,
             awaits: true,
+            encoding: Default::default(),
         };
         let place = SecretPlace { pointer: "/Process/arguments/0".to_owned(), at: 0, keys: vec!["a".to_owned()] };
         let sealed = SecretEffect { effect: Effect::Process(process), secrets: vec![place], connection: None };

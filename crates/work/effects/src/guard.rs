@@ -23,6 +23,7 @@ pub(crate) mod protocol;
 pub(crate) mod removal;
 pub(crate) mod scratch;
 mod state;
+mod text;
 mod watch;
 
 use std::ffi::OsString;

@@ -1,4 +1,4 @@
-//! Decodes the output of processes, which is UTF-8, or Windows-1252 on machines with older settings. Pure.
+//! Decodes the output of processes for logs and messages, which must show all of it, and for jobs that are not strict. Pure.
 
 use encoding_rs::WINDOWS_1252;
 

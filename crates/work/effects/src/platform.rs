@@ -2,12 +2,8 @@
 //!
 //! All code that uses signals or process ids is here. The modules of both systems have the same items.
 
-#[cfg(any(windows, test))]
-mod code_page;
 #[cfg(unix)]
 mod unix;
-#[cfg(any(windows, test))]
-mod wide_traces;
 #[cfg(windows)]
 mod windows;
 

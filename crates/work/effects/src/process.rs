@@ -246,9 +246,11 @@ impl Processes {
             (None, Err(error)) => EffectReport::of(Outcome::Err(guard_error(&error))),
         };
 
-        // On Windows, only the guard sees the original bytes, but it does not know the secrets.
-        let has_code_page = guarded.warnings.contains(&ProcessWarning::UncheckedOutput);
-        guarded.warnings.retain(|warning| *warning != ProcessWarning::UncheckedOutput);
+        if matches!(report.outcome, Ok(Outcome::Ok(_)))
+            && let Err(error) = outcome::check_text(request, &stdout.bytes, &stderr.bytes)
+        {
+            report.outcome = Ok(Outcome::Err(error));
+        }
         if matches!(report.outcome, Ok(Outcome::Ok(_))) {
             report.warnings = std::mem::take(&mut guarded.warnings);
             if python_text::may_be_misread(request, &stdout.bytes) {
@@ -260,9 +262,6 @@ impl Processes {
         // PowerShell wraps lists and messages at the width of its console.
         if matches!(request.program, Program::WindowsShell { .. }) {
             mask.warn_of_wrapped(&mut report);
-        }
-        if has_code_page {
-            mask.warn_of_code_page(&mut report);
         }
         report
     }

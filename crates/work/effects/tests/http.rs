@@ -271,6 +271,7 @@ async fn nothing_starts_without_a_lease_or_after_a_cancel() {
         environment: Vec::new().into(),
         returns: ProcessReturn::All,
         awaits: true,
+        encoding: Default::default(),
     };
     for effect in [Effect::Http(request("GET", server.uri("/json"))), Effect::Process(script)] {
         refusal(&["good.example"], &effect).await;
@@ -362,6 +363,7 @@ async fn script_from_a_forbidden_host_is_not_fetched() {
             environment: Vec::new().into(),
             returns: ProcessReturn::All,
             awaits: true,
+            encoding: Default::default(),
         })
     };
     refusal(&["good.example"], &script("/text")).await;
@@ -504,7 +506,7 @@ async fn call_fails_without_a_token() {
     for (path, issuers, why) in [
         ("/status/403", vec![], "403"),
         ("/json", vec![], "access_token"),
-        ("/text", vec![], "JSON object"),
+        ("/text", vec![], "access_token"),
         ("/token", vec!["https://a".to_owned()], "issuer"),
     ] {
         let source = TokenSource::Endpoint(server.uri(path));

@@ -90,7 +90,7 @@ pub(crate) enum Feature {
     Folders,
     /// `metadata.fleet.hosts`.
     NamedHosts,
-    /// `raw`, and `metadata.fleet.strict`.
+    /// `raw`, and `strict` and `encoding` in `metadata.fleet`.
     Values,
     /// `extraBody` of an agent, and `reportErrors` of its tools.
     AgentOptions,

@@ -20,6 +20,8 @@ pub struct Run {
     pub awaits: bool,
     /// Which part of the result the task returns (`return`).
     pub returns: ProcessReturn,
+    /// The label of the encoding of its output (`metadata.fleet.encoding`).
+    pub encoding: Option<String>,
 }
 
 /// What to run.
@@ -154,7 +156,7 @@ fn read_run(place: &Place<'_>, reader: &mut Reader) -> Option<Run> {
         "shell" => read_shell(&place, reader).map(RunTarget::Shell),
         _ => read_sub_workflow(&place, reader).map(RunTarget::Workflow),
     };
-    Some(Run { target: target?, awaits, returns: returns.unwrap_or_default() })
+    Some(Run { target: target?, awaits, returns: returns.unwrap_or_default(), encoding: None })
 }
 
 fn read_container(place: &Place<'_>, reader: &mut Reader) -> Option<Container> {

@@ -288,6 +288,27 @@ pub struct ProcessRequest {
     pub returns: ProcessReturn,
     /// `false`: the task completes when the process has started; its result is its input.
     pub awaits: bool,
+    /// How its output becomes text.
+    #[serde(default, skip_serializing_if = "OutputEncoding::is_tolerant")]
+    pub encoding: OutputEncoding,
+}
+
+/// The encoding of a process's output, unless that begins with a byte order mark.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum OutputEncoding {
+    /// UTF-8. On Linux, other bytes are read as the job's interpreter has always read them.
+    #[default]
+    Tolerant,
+    /// UTF-8. Any other result is an error.
+    Unstated,
+    /// The one with this label.
+    Stated(String),
+}
+
+impl OutputEncoding {
+    fn is_tolerant(&self) -> bool {
+        *self == Self::Tolerant
+    }
 }
 
 /// The program of a process.

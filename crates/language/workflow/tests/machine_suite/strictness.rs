@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use fleet_workflow::machine::command::Command;
+use fleet_workflow::machine::effect::{Effect, OutputEncoding};
 use fleet_workflow::machine::{CompiledWorkflow, INTERPRETER_VERSION};
 use serde_json::{Value, json};
 
@@ -178,4 +180,21 @@ fn validation_refuses_what_it_can_know() {
         assert!(machine(Author::Strict).refusal().is_some_and(|refusal| refusal.contains(part)), "{tasks}");
         assert_eq!(machine(Author::Earlier).refusal(), None, "{tasks}");
     }
+}
+
+#[test]
+fn output_of_a_program_must_be_text_in_a_strict_workflow() {
+    let task = |settings: &str| format!("- list: {{run: {{shell: {{command: ls}}}}, metadata: {{fleet: {settings}}}}}");
+    for (settings, author, expected) in [
+        ("{}", Author::Strict, OutputEncoding::Unstated),
+        ("{}", Author::Earlier, OutputEncoding::Tolerant),
+        ("{encoding: cp850}", Author::Lenient, OutputEncoding::Stated("cp850".to_owned())),
+    ] {
+        let done = run(&compiled(&task(settings), author), &json!({}), web);
+        let Command::Start { effect: Effect::Process(request), .. } = &done.commands[0] else { panic!("{settings}") };
+        assert_eq!(request.encoding, expected);
+    }
+
+    assert!(refusal(&task("{encoding: ansi}")).contains("there is no encoding `ansi`"));
+    assert!(refusal("- a: {set: {a: 1}, metadata: {fleet: {encoding: cp850}}}").contains("only with a command"));
 }

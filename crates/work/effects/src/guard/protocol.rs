@@ -1,7 +1,7 @@
 //! The protocol between a guard and its starter, over the guard's standard input and output. Pure.
 //!
 //! A frame is `version u8 | kind u8 | length u32, big-endian | payload`. Both ends are the same executable, so there is
-//! only one version; it is checked anyway. The payload is raw output of the child, or JSON.
+//! only one version; it is checked anyway. The payload is output of the child, or JSON.
 
 use std::path::PathBuf;
 
@@ -60,6 +60,8 @@ pub(crate) struct Launch {
     pub(crate) keeps_stdin: bool,
     /// Whether its output is read. If not, it is discarded.
     pub(crate) captures: bool,
+    /// The label of the encoding of its output. That is passed on as UTF-8.
+    pub(crate) encoding: Option<String>,
     /// The output streams that are the child's result.
     pub(crate) results: Vec<Stream>,
     /// Limit of each of them, bytes.

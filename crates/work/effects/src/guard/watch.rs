@@ -13,6 +13,7 @@ use super::protocol::{Ending, FromGuard, Launch, ScriptStart, Stream, ToGuard};
 use super::removal;
 use super::scratch::Scratch;
 use super::state::GuardState;
+use super::text::OutputText;
 use crate::platform::{self, Alarm, ExitStatus, Terms, Tree, pipe};
 
 /// Timeout for sending the last report. The guard still holds its lock then, although nothing runs any more.
@@ -116,8 +117,9 @@ async fn watch(launch: Launch, prepared: Prepared, orders: &mut Orders, reports:
     };
     reports.queue(&FromGuard::Started { process_id: tree.process_id() });
     let mut input = Input::open(streams.stdin, launch.stdin.into_bytes(), launch.keeps_stdin);
-    let mut stdout = Output { pipe: streams.stdout, stream: Stream::Stdout };
-    let mut stderr = Output { pipe: streams.stderr, stream: Stream::Stderr };
+    let text = || OutputText::new(launch.encoding.as_deref());
+    let mut stdout = Output { pipe: streams.stdout, stream: Stream::Stdout, text: text() };
+    let mut stderr = Output { pipe: streams.stderr, stream: Stream::Stderr, text: text() };
     while state.ending().is_none() {
         tokio::select! {
             order = orders.next() => match order {
@@ -144,7 +146,7 @@ async fn watch(launch: Launch, prepared: Prepared, orders: &mut Orders, reports:
     // received a pipe and keep it open, so do not wait for its end.
     stdout.drain(&mut state, reports);
     stderr.drain(&mut state, reports);
-    for warning in tree.warnings(&launch.results) {
+    if let Some(warning) = tree.warning() {
         reports.queue(&FromGuard::Warning(warning));
     }
 
@@ -227,6 +229,7 @@ impl Input {
 struct Output {
     pipe: Option<pipe::Receiver>,
     stream: Stream,
+    text: OutputText,
 }
 
 impl Output {
@@ -254,13 +257,24 @@ impl Output {
     fn drain(&mut self, state: &mut GuardState, reports: &mut Reports) {
         let mut bytes = [0; READ_BYTES];
         for _ in 0..LAST_READS_MAX {
-            let Some(pipe) = &self.pipe else { return };
+            let Some(pipe) = &self.pipe else { break };
             // Reads from the kernel directly, because the runtime may not know of the latest data yet.
             let read = platform::read_now(pipe, &mut bytes);
             if !self.pass_on(read, &bytes, state, reports) {
-                return;
+                break;
             }
         }
+        self.report(&[], true, state, reports);
+    }
+
+    /// Reports the text that `bytes` complete. Returns whether the stream is within its limit.
+    fn report(&mut self, bytes: &[u8], is_last: bool, state: &mut GuardState, reports: &mut Reports) -> bool {
+        let text = self.text.push(bytes, is_last);
+        let count = text.len();
+        if count > 0 {
+            reports.queue(&FromGuard::Output(self.stream, text));
+        }
+        state.output(self.stream, count)
     }
 
     /// Reports the data. Returns whether more may follow.
@@ -272,10 +286,7 @@ impl Output {
         reports: &mut Reports,
     ) -> bool {
         match read {
-            Ok(count) if count > 0 => {
-                reports.queue(&FromGuard::Output(self.stream, bytes[..count].to_vec()));
-                state.output(self.stream, count)
-            }
+            Ok(count) if count > 0 => self.report(&bytes[..count], false, state, reports),
             Err(error) if error.kind() == io::ErrorKind::Interrupted => true,
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => false,
             _ => {

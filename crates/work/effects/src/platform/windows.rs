@@ -1,11 +1,9 @@
 //! The operating system interfaces on Windows.
 
 mod confinement;
-mod console_text;
 pub(crate) mod pipe;
 mod programs;
 mod tree;
-mod wide_lines;
 
 use std::cell::Cell;
 use std::ffi::OsString;
@@ -18,7 +16,6 @@ use std::time::Duration;
 
 pub(crate) use confinement::confine_thread;
 pub use confinement::confinement_gaps;
-pub(crate) use console_text::misreadings;
 use fleet_core::{BootInstant, Clock, SystemClock};
 use fleet_os::disk::Space;
 use fleet_windows::job::{CREATE_NO_WINDOW, Job};
@@ -49,6 +46,22 @@ impl Account {
         let reason = "on Windows, jobs run under the account of the node; remove `robot.user`".to_owned();
         Err(Error::User { name: name.to_owned(), reason })
     }
+}
+
+/// What `text` may become if a program writes it in one encoding of this machine, and it is read in another.
+pub(crate) fn misreadings(text: &str) -> Vec<String> {
+    let [oem, ansi] = console::encode_in_both(text);
+    [oem.as_slice(), ansi.as_slice(), text.as_bytes()]
+        .into_iter()
+        .flat_map(|bytes| {
+            [
+                console::decode(bytes),
+                console::decode_ansi(bytes),
+                crate::output_text::decode(bytes),
+                String::from_utf8_lossy(bytes).into_owned(),
+            ]
+        })
+        .collect()
 }
 
 pub(crate) fn as_user<T: Send>(_: Option<&Account>, work: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {

@@ -8,7 +8,9 @@ use fleet_core::text::cut;
 use fleet_effect_api::{Lease, Workplace};
 use fleet_workflow::dsl::call::code::CodeLanguage;
 use fleet_workflow::machine::effect::code::PROCESS_STATUS;
-use fleet_workflow::machine::effect::{ContainerRequest, ProcessRequest, ProcessReturn, Program, PullPolicy};
+use fleet_workflow::machine::effect::{
+    ContainerRequest, OutputEncoding, ProcessRequest, ProcessReturn, Program, PullPolicy,
+};
 use fleet_workflow::machine::event::ErrorObject;
 use tokio::task::JoinHandle;
 
@@ -107,6 +109,7 @@ impl Processes {
                     environment: environment.into(),
                     returns: ProcessReturn::None,
                     awaits: true,
+                    encoding: OutputEncoding::Tolerant,
                 };
                 let engine = self.engine.client(&self.options, &self.engine_environment()).await?;
                 container::launch(&self.options, &identity, &request, &container, engine, lease.end())?

@@ -2,7 +2,8 @@
 
 use fleet_core::limits::{LOG_TAIL_BYTES_MAX, PROCESS_OUTPUT_BYTES_MAX};
 use fleet_semantics::Semantics;
-use fleet_workflow::machine::effect::ProcessReturn;
+use fleet_text::{Cause, Encoding};
+use fleet_workflow::machine::effect::{OutputEncoding, ProcessRequest, ProcessReturn};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use serde_json::{Value, json};
 
@@ -53,6 +54,38 @@ pub(crate) fn outcome(
         ProcessReturn::All => json!({"code": code, "stdout": text(stdout), "stderr": text(stderr)}),
         ProcessReturn::None => Value::Null,
     })
+}
+
+/// Refuses a result of `request` that is not text. The guard has already converted a marked or stated encoding to UTF-8.
+pub(super) fn check_text(request: &ProcessRequest, stdout: &[u8], stderr: &[u8]) -> Result<(), ErrorObject> {
+    let stated = match &request.encoding {
+        // Windows has two legacy code pages on each machine, so no fallback is right there.
+        OutputEncoding::Tolerant if cfg!(unix) => return Ok(()),
+        OutputEncoding::Tolerant | OutputEncoding::Unstated => None,
+        OutputEncoding::Stated(label) => Some(label),
+    };
+    let mut results = super::plan::results(request.returns).into_iter().map(|stream| match stream {
+        Stream::Stdout => stdout,
+        Stream::Stderr => stderr,
+    });
+    let Some(error) = results.find_map(|bytes| fleet_text::decode(bytes, stated.map(|_| Encoding::UTF_8)).err()) else {
+        return Ok(());
+    };
+
+    let (cause, advice) = match (stated, error.cause) {
+        (Some(label), _) => (format!("is not valid {label}"), "correct `encoding`"),
+        (None, Cause::Binary) => {
+            ("has zero bytes".to_owned(), "set `encoding` to `utf-16le`, or to `utf-8` to keep them,")
+        }
+        (None, _) => ("is not UTF-8".to_owned(), "set its `encoding`, such as `windows-1252` or `cp850`,"),
+    };
+    let detail = format!(
+        "the program has run, but line {} of its output {cause}; {advice} in `metadata.fleet` of the task. Write binary \
+         data to a file, and set `return: none` if the output is not needed",
+        error.line
+    );
+    // A retry would repeat what the program has done.
+    Err(ErrorObject { may_have_effect: true, ..ErrorObject::standard("runtime", 500, "output is not text", detail) })
 }
 
 /// Describes how a child ended, with the end of its standard error.

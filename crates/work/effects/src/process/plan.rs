@@ -6,7 +6,7 @@ use fleet_core::BootInstant;
 use fleet_core::limits::PROCESS_OUTPUT_BYTES_MAX;
 use fleet_effect_api::Workplace;
 use fleet_tool_api::reserved::JOB_FOLDER_VARIABLE;
-use fleet_workflow::machine::effect::{ProcessRequest, ProcessReturn, Program, ScriptLanguage};
+use fleet_workflow::machine::effect::{OutputEncoding, ProcessRequest, ProcessReturn, Program, ScriptLanguage};
 use fleet_workflow::machine::event::ErrorObject;
 use fleet_workflow::platform::Interpreter;
 
@@ -81,6 +81,7 @@ pub(crate) fn launch_server(
         has_temporary_dir: false,
         keeps_stdin: true,
         captures: true,
+        encoding: None,
         results: vec![Stream::Stdout],
         output_bytes_max: PROCESS_OUTPUT_BYTES_MAX,
         lease_end,
@@ -154,6 +155,7 @@ pub(crate) fn launch(
         has_temporary_dir: false,
         keeps_stdin: false,
         captures: request.awaits,
+        encoding: stated_encoding(request),
         results: results(request.returns),
         output_bytes_max: PROCESS_OUTPUT_BYTES_MAX,
         lease_end,
@@ -210,6 +212,14 @@ pub(super) fn results(returns: ProcessReturn) -> Vec<Stream> {
         ProcessReturn::Stderr => vec![Stream::Stderr],
         ProcessReturn::All => vec![Stream::Stdout, Stream::Stderr],
         ProcessReturn::Code | ProcessReturn::None => Vec::new(),
+    }
+}
+
+/// The label of the encoding that `request` states for its output.
+pub(super) fn stated_encoding(request: &ProcessRequest) -> Option<String> {
+    match &request.encoding {
+        OutputEncoding::Stated(label) => Some(label.clone()),
+        OutputEncoding::Tolerant | OutputEncoding::Unstated => None,
     }
 }
 
@@ -306,6 +316,7 @@ mod tests {
                 .into(),
             returns: ProcessReturn::Stdout,
             awaits: true,
+            encoding: Default::default(),
         }
     }
 

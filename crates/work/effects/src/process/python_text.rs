@@ -65,6 +65,7 @@ mod tests {
                 environment: vec![(variable.to_owned(), "1".to_owned())].into(),
                 returns: ProcessReturn::Stdout,
                 awaits: true,
+                encoding: Default::default(),
             };
             assert_eq!(may_be_misread(&request("OTHER"), stdout.as_bytes()), warns, "{command}");
             assert!(!may_be_misread(&request("PYTHONUTF8"), stdout.as_bytes()), "{command}");

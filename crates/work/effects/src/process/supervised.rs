@@ -178,6 +178,7 @@ impl Supervisor {
             stdin: String::new(),
             keeps_stdin: false,
             captures: true,
+            encoding: None,
             results: Vec::new(),
             output_bytes_max: 0,
             lease_end,

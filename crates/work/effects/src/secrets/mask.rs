@@ -248,7 +248,7 @@ impl Mask {
     }
 
     /// Warns if a secret could be unnoticed in the output of `report`, which the program did not write as UTF-8.
-    pub(crate) fn warn_of_code_page(&self, report: &mut EffectReport) {
+    fn warn_of_code_page(&self, report: &mut EffectReport) {
         let has_warned = [SHOWN_WARNING, UNCHECKED_WARNING].into_iter().any(|line| report.stderr_tail.ends_with(line));
         if has_warned || !self.has_unrecognizable {
             return;
@@ -272,9 +272,9 @@ impl Mask {
         }
     }
 
-    /// The length of the longest secret, bytes.
+    /// The most bytes that a secret has in any encoding.
     pub(crate) fn longest(&self) -> usize {
-        self.texts.first().map_or(0, String::len)
+        self.texts.first().map_or(0, |text| 2 * text.len())
     }
 
     /// Removes the secrets from an outcome.
@@ -348,11 +348,14 @@ impl Mask {
         }
     }
 
-    /// The secrets in both encodings that `output_text` reads. Each comes before those that it contains.
+    /// The secrets in both encodings that `output_text` reads, and in UTF-16, which a log shows legibly too. Each comes before those that it contains.
     pub(super) fn encoded(&self) -> impl Iterator<Item = Cow<'_, [u8]>> {
         self.texts.iter().flat_map(|text| {
             let legacy = output_text::legacy_bytes(text).filter(|bytes| bytes.len() >= MASKED_BYTES_MIN);
-            [Some(Cow::Borrowed(text.as_bytes())), legacy.map(Cow::Owned)].into_iter().flatten()
+            let mut wide: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+            // Without its last zero, Latin text is found in both byte orders.
+            wide.pop_if(|byte| *byte == 0);
+            [Some(Cow::Borrowed(text.as_bytes())), legacy.map(Cow::Owned), Some(Cow::Owned(wide))].into_iter().flatten()
         })
     }
 

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use fleet_core::{BootInstant, Clock, JobId, SystemClock};
 use fleet_effects::{EffectContext, Error, Interruption, Lease, guard};
-use fleet_workflow::machine::effect::{Effect, ProcessRequest, ProcessReturn, Program, ScriptLanguage, ScriptSource};
+use fleet_workflow::machine::effect::{
+    Effect, OutputEncoding, ProcessRequest, ProcessReturn, Program, ScriptLanguage, ScriptSource,
+};
 use fleet_workflow::machine::secret::{SecretEffect, SecretPlace};
 use serde_json::json;
 
@@ -17,6 +19,8 @@ pub(crate) const CASES: &[Case] = &[
     ("process_without_its_capability_is_not_started", || block_on(process_without_its_capability_is_not_started())),
     ("process_returns_results_and_errors", || block_on(process_returns_results_and_errors())),
     ("secret_is_masked_before_output_is_cut", || block_on(secret_is_masked_before_output_is_cut())),
+    ("output_is_text_in_its_encoding_or_an_error", || block_on(output_is_text_in_its_encoding_or_an_error())),
+    ("secret_is_masked_in_utf_16", || block_on(secret_is_masked_in_utf_16())),
     ("large_input_does_not_block", || block_on(large_input_does_not_block())),
     ("scripts_run_in_their_interpreters", || block_on(scripts_run_in_their_interpreters())),
     ("too_much_output_fails_the_task", || block_on(too_much_output_fails_the_task())),
@@ -32,6 +36,50 @@ pub(crate) const CASES: &[Case] = &[
     ("lock_shows_running_guards", || block_on(lock_shows_running_guards())),
     ("programs_of_one_job_wait_for_its_share", || block_on(programs_of_one_job_wait_for_its_share())),
 ];
+
+/// `iconv` writes the bytes.
+async fn output_is_text_in_its_encoding_or_an_error() {
+    let mut fixture = Fixture::new();
+    fixture.context.interpreter = fleet_workflow::machine::INTERPRETER_VERSION;
+    let stated = |label: &str| OutputEncoding::Stated(label.to_owned());
+    for (written, encoding, expected) in [
+        ("UTF-8", OutputEncoding::Unstated, Ok("Größe")),
+        ("UTF-16", OutputEncoding::Unstated, Ok("Größe")),
+        ("UTF-16", stated("cp850"), Ok("Größe")),
+        ("CP850", stated("cp850"), Ok("Größe")),
+        ("UTF-16LE", stated("utf-16le"), Ok("Größe")),
+        ("CP1252", OutputEncoding::Tolerant, Ok("Größe")),
+        ("CP1252", OutputEncoding::Unstated, Err("line 1 of its output is not UTF-8; set its `encoding`")),
+        ("UTF-16LE", OutputEncoding::Unstated, Err("has zero bytes")),
+        ("CP1252", stated("utf-16le"), Err("is not valid utf-16le")),
+    ] {
+        let command = format!("printf Größe | iconv -f UTF-8 -t {written}");
+        let report = fixture.run(ProcessRequest { encoding, ..shell(&command, ProcessReturn::Stdout) }).await;
+        match expected {
+            Ok(text) => assert_eq!(ok(report), json!(text), "{written}"),
+            Err(cause) => {
+                let error = error(report);
+                assert!(error.may_have_effect && error.detail.as_ref().unwrap().contains(cause), "{error:?}");
+            }
+        }
+    }
+
+    let unused =
+        ProcessRequest { encoding: OutputEncoding::Unstated, ..shell(r"printf '\374' >&2", ProcessReturn::Stdout) };
+    assert_eq!(ok(fixture.run(unused).await), json!(""));
+}
+
+async fn secret_is_masked_in_utf_16() {
+    let fixture = Fixture::allowing(&["shell", "secret:key"], Lease::unlimited());
+    for encoding in ["UTF-16LE", "UTF-16BE", "UTF-16"] {
+        let mut request = shell(&format!("printf %s \"$KEY\" | iconv -f UTF-8 -t {encoding} >&2"), ProcessReturn::None);
+        request.environment = vec![("KEY".to_owned(), String::new())].into();
+        let place = SecretPlace { pointer: "/Process/environment/0/1".to_owned(), at: 0, keys: vec!["key".to_owned()] };
+        let sealed = SecretEffect { effect: Effect::Process(request), secrets: vec![place], connection: None };
+        let report = fixture.effects.run(fixture.context.clone(), &Effect::Secret(Box::new(sealed))).await;
+        assert!(report.stderr_tail.replace('\0', "").starts_with("***\n"), "{encoding}: {report:?}");
+    }
+}
 
 async fn programs_of_one_job_wait_for_its_share() {
     let fixture = Fixture::new().with_capacity(2);

@@ -135,6 +135,7 @@ pub(crate) fn shell(command: &str, returns: ProcessReturn) -> ProcessRequest {
         environment: Vec::new().into(),
         returns,
         awaits: true,
+        encoding: Default::default(),
     }
 }
 

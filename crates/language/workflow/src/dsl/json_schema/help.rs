@@ -42,6 +42,7 @@ const HELP: &[(&str, &str, &str)] = &[
     ("metadata-fleet-of-task", "parallel", "How many iterations of this loop run at the same time."),
     ("metadata-fleet-of-task", "collect", "Whether this loop returns a list with each `item` and its `result`."),
     ("metadata-fleet-of-task", "shell", "The shell for which the command is written. The default, sh, runs only on Linux."),
+    ("metadata-fleet-of-task", "encoding", "The encoding in which the program prints, such as windows-1252. The default is utf-8."),
     ("metadata-fleet-of-task", "sendFile", "The path of a file that is the body of the HTTP request."),
     ("metadata-fleet-of-task", "saveTo", "The path of a file that receives the body of the HTTP response."),
     ("metadata-fleet-of-task", "failOnWarnings", "Whether a warning of the tool fails the task: true, or some kinds."),

@@ -1,5 +1,7 @@
 //! `metadata.fleet` of a task: Fleet's own settings. Most belong to one type of task.
 
+use fleet_text::Encoding;
+
 use super::TaskKind;
 use crate::dsl::call::Call;
 use crate::dsl::call::asyncapi::read_jetstream;
@@ -9,7 +11,7 @@ use crate::dsl::fields::Fields;
 use crate::dsl::reader::{Place, Reader};
 use crate::dsl::run::RunTarget;
 use crate::dsl::r#try::TryRules;
-use crate::dsl::value::{boolean, integer, list, template, word};
+use crate::dsl::value::{boolean, integer, list, template, text, word};
 use crate::machine::command::OnLost;
 use crate::machine::effect::HttpOutput;
 use crate::platform::WindowsShell;
@@ -44,6 +46,7 @@ pub(super) fn read(place: &Place<'_>, mut kind: Option<&mut TaskKind>, reader: &
         fields.optional(name, reader, |place, reader| read_file(place, name, kind.as_deref_mut(), reader));
     }
     fields.optional("shell", reader, |place, reader| read_shell(place, kind.as_deref_mut(), reader));
+    fields.optional("encoding", reader, |place, reader| read_encoding(place, kind.as_deref_mut(), reader));
     fields.optional("failOnWarnings", reader, |place, reader| read_fail_on_warnings(place, kind, reader));
     fields.finish(what, reader);
     (on_lost.unwrap_or_default(), tls)
@@ -83,6 +86,20 @@ fn read_shell(place: &Place<'_>, kind: Option<&mut TaskKind>, reader: &mut Reade
         shell.windows_shell = windows_shell;
     } else {
         reader.problem(place, "`shell` is allowed only with `run.shell`");
+    }
+    Some(())
+}
+
+fn read_encoding(place: &Place<'_>, kind: Option<&mut TaskKind>, reader: &mut Reader) -> Option<()> {
+    reader.requires_interpreter(Feature::Values);
+    let label = text(place, reader)?;
+    match kind? {
+        _ if Encoding::named(&label).is_none() => {
+            reader
+                .problem(place, format!("there is no encoding `{label}`; usual are windows-1252, cp850 and utf-16le"));
+        }
+        TaskKind::Run(run) if !matches!(run.target, RunTarget::Workflow(_)) => run.encoding = Some(label),
+        _ => reader.problem(place, "`encoding` is allowed only with a command, a script or a container"),
     }
     Some(())
 }

@@ -10,9 +10,9 @@ use super::code::{CodeRequest, Past};
 use super::redacted::{Insertable, Pairs, Redacted, RedactedField};
 use super::tool::{FileRules, ToolRequest};
 use super::{
-    Authentication, ContainerRequest, Effect, HttpFiles, HttpOutput, HttpRequest, ProcessRequest, ProcessReturn,
-    Program, PullPolicy, ResourcePart, ResourceRequest, ScriptLanguage, ScriptSource, TokenRequest, TokenSource,
-    WorkflowRequest,
+    Authentication, ContainerRequest, Effect, HttpFiles, HttpOutput, HttpRequest, OutputEncoding, ProcessRequest,
+    ProcessReturn, Program, PullPolicy, ResourcePart, ResourceRequest, ScriptLanguage, ScriptSource, TokenRequest,
+    TokenSource, WorkflowRequest,
 };
 use crate::asyncapi::{Bindings, Protocol};
 use crate::cloud_event::CloudEvent;
@@ -72,6 +72,7 @@ impl Part for CloudEvent {}
 impl Part for FileRules {}
 impl Part for HttpFiles {}
 impl Part for HttpOutput {}
+impl Part for OutputEncoding {}
 impl Part for Past {}
 impl Part for ProcessReturn {}
 impl Part for Protocol {}
@@ -113,7 +114,7 @@ structs! {
     TokenRequest { source, fields, client, is_json, issuers }
     ResourceRequest { uri, authentication, part }
     WorkflowRequest { namespace, name, version, input, awaits }
-    ProcessRequest { program, arguments, stdin, environment, returns, awaits }
+    ProcessRequest { program, arguments, stdin, environment, returns, awaits, encoding }
     ContainerRequest { image, name, command, ports, volumes, pull, is_removed, removed_after_ms }
     Address { uri, authentication }
     GrpcRequest { proto, service, method, host, port, is_tls, authentication, arguments }

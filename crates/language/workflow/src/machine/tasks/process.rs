@@ -2,7 +2,9 @@
 //! evaluated.
 
 use super::super::Machine;
-use super::super::effect::{Effect, ProcessRequest, ProcessReturn, Program, ScriptLanguage, ScriptSource};
+use super::super::effect::{
+    Effect, OutputEncoding, ProcessRequest, ProcessReturn, Program, ScriptLanguage, ScriptSource,
+};
 use super::super::event::ErrorObject;
 use super::super::plan::{Builder, ShellText, optional};
 use super::super::state::ActivationId;
@@ -22,6 +24,7 @@ pub(in super::super) struct Process {
     stdin: Option<Template>,
     environment: Pairs,
     returns: ProcessReturn,
+    encoding: Option<String>,
     pub(in super::super) awaits: bool,
 }
 
@@ -61,6 +64,7 @@ pub(super) fn compile(builder: &mut Builder<'_>, pointer: &str, run: &Run) -> Op
         stdin,
         environment: Pairs::Entries(environment.collect::<Option<_>>()?),
         returns: run.returns,
+        encoding: run.encoding.clone(),
         awaits: run.awaits,
     })))
 }
@@ -142,6 +146,7 @@ impl Machine {
         let stdin = plan.stdin.as_ref().map(text).transpose()?;
         let mut environment = self.evaluate_pairs(id, Some(&plan.environment), "environment")?;
         environment.append(&mut values);
+        let unstated = if self.is_strict() { OutputEncoding::Unstated } else { OutputEncoding::Tolerant };
         Ok(ProcessRequest {
             program,
             arguments: arguments.iter().map(to_text).collect::<Vec<_>>().into(),
@@ -149,6 +154,7 @@ impl Machine {
             environment: environment.into(),
             returns: plan.returns,
             awaits: plan.awaits,
+            encoding: plan.encoding.clone().map_or(unstated, OutputEncoding::Stated),
         })
     }
 }

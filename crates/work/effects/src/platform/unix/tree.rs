@@ -21,7 +21,6 @@ use tokio::signal::unix::{SignalKind, signal};
 use super::cgroup::Cgroups;
 use super::share::Share;
 use super::{launch, pipe};
-use crate::guard::protocol::Stream;
 use crate::kernel::Process;
 use crate::platform::{ExitStatus, Limits, Streams, Terms};
 
@@ -93,9 +92,9 @@ impl Tree {
         self.child.as_raw_nonzero().get()
     }
 
-    /// Empty, because only Windows reports any.
-    pub(crate) fn warnings(&self, _: &[Stream]) -> Vec<ProcessWarning> {
-        Vec::new()
+    /// Only Windows has a doubt to report.
+    pub(crate) fn warning(&self) -> Option<ProcessWarning> {
+        None
     }
 
     /// Sends the signal called `name` to the child's process group. An unknown name means `SIGTERM`.

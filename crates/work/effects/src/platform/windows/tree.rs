@@ -6,7 +6,6 @@ use std::io::{self, PipeReader};
 use std::os::windows::io::{AsHandle, OwnedHandle};
 use std::path::Path;
 use std::process::Command;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -16,10 +15,8 @@ use fleet_workflow::machine::event::ProcessWarning;
 use tokio::sync::oneshot;
 
 use super::confinement::token_for_program;
-use super::console_text::ConsoleText;
 use super::pipe::{Receiver, Sender};
 use super::this_executable;
-use crate::guard::protocol::Stream;
 use crate::platform::{ExitStatus, Limits, Streams, Terms};
 use crate::sandbox::Confinement;
 
@@ -37,8 +34,6 @@ pub(crate) struct Tree {
     /// The result of the thread that waits for the child.
     exit: oneshot::Receiver<io::Result<Exit>>,
     has_left_descendants: bool,
-    is_stdout_guessed: Arc<AtomicBool>,
-    is_stderr_guessed: Arc<AtomicBool>,
 }
 
 /// The end of the child itself.
@@ -83,10 +78,6 @@ impl Tree {
         let job = Arc::new(job_with(limits)?);
         let child = Child::start(launch, confinement, &job)?;
 
-        let is_stdout_guessed = Arc::default();
-        let is_stderr_guessed = Arc::default();
-        let stdout = stdout.map(|pipe| ConsoleText::new(pipe, Arc::clone(&is_stdout_guessed)));
-        let stderr = stderr.map(|pipe| ConsoleText::new(pipe, Arc::clone(&is_stderr_guessed)));
         let streams = Streams {
             stdin: Some(Sender::of(stdin)?),
             stdout: stdout.map(Receiver::of).transpose()?,
@@ -100,7 +91,7 @@ impl Tree {
         std::thread::Builder::new()
             .name("child".to_owned())
             .spawn(move || exited.send(wait(child, &watched_job)).is_ok())?;
-        Ok((Self { job, process_id, exit, has_left_descendants: false, is_stdout_guessed, is_stderr_guessed }, streams))
+        Ok((Self { job, process_id, exit, has_left_descendants: false }, streams))
     }
 
     /// The id of the child.
@@ -108,23 +99,9 @@ impl Tree {
         self.process_id.cast_signed()
     }
 
-    /// The doubts about the result of a child that has ended, and whose `results` were read.
-    pub(crate) fn warnings(&self, results: &[Stream]) -> Vec<ProcessWarning> {
-        let is_guessed = results.iter().any(|stream| self.is_encoding_guessed(*stream));
-        let is_any_guessed = self.is_encoding_guessed(Stream::Stdout) || self.is_encoding_guessed(Stream::Stderr);
-        let warnings = [
-            is_any_guessed.then_some(ProcessWarning::UncheckedOutput),
-            is_guessed.then_some(ProcessWarning::GuessedEncoding),
-            self.has_left_descendants.then_some(ProcessWarning::KilledDescendants),
-        ];
-        warnings.into_iter().flatten().collect()
-    }
-
-    fn is_encoding_guessed(&self, stream: Stream) -> bool {
-        match stream {
-            Stream::Stdout => self.is_stdout_guessed.load(Ordering::Acquire),
-            Stream::Stderr => self.is_stderr_guessed.load(Ordering::Acquire),
-        }
+    /// The doubt about the result of a child that has ended.
+    pub(crate) fn warning(&self) -> Option<ProcessWarning> {
+        self.has_left_descendants.then_some(ProcessWarning::KilledDescendants)
     }
 
     /// Kills all processes, because Windows has no signals.
