@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-/// The lifetime of a token without `expires_in`. Every caller renews a token that a server refuses sooner.
-const LIFETIME_DEFAULT: Duration = Duration::from_secs(3_600);
+/// The lifetime of a token without `expires_in`. It is short, because not every server says why it refuses a token.
+const LIFETIME_DEFAULT: Duration = Duration::from_secs(300);
 const CODE_BYTES_MAX: usize = 64;
 
 /// The tokens in a response.
@@ -86,7 +86,7 @@ mod tests {
     fn response_has_tokens_or_a_passing_or_final_denial() {
         for (status, body, expected) in [
             (200, r#"{"access_token": "a+b", "expires_in": "7"}"#, Ok(7)),
-            (200, "\u{feff}{\"access_token\": \"a+b\"}", Ok(3_600)),
+            (200, "\u{feff}{\"access_token\": \"a+b\"}", Ok(300)),
             (200, "access_token=a%2Bb&expires_in=7\n", Ok(7)),
             (200, "<a href=/?a&access_token=b>", Err(("", false))),
             (200, r#"{"access_token": ""}"#, Err(("", false))),

@@ -23,6 +23,8 @@ enum Kind {
 impl Encoding {
     /// The encoding of new files.
     pub const UTF_8: Self = Self(Kind::Web(UTF_8));
+    /// UTF-16 as Windows writes it.
+    pub const UTF_16LE: Self = Self(Kind::Web(UTF_16LE));
     /// The encoding that web browsers also take for Latin-1 and ASCII. It has a character for every byte.
     pub const WINDOWS_1252: Self = Self(Kind::Web(WINDOWS_1252));
 

@@ -200,7 +200,7 @@ impl Messages {
                 Protocol::Http => Err(Failure::Broken("messages over HTTP are sent by HTTP calls".to_owned())),
             }
         });
-        sent.await.map(|()| Value::Null).map_err(|failure| failure.masked(&token).at(request))
+        sent.await.map(|()| Value::Null).map_err(|failure| self.failed(failure.masked(&token), request))
     }
 
     async fn subscribe(
@@ -225,8 +225,14 @@ impl Messages {
         });
         match subscribed.await {
             Ok(subscription) => Ok(Box::new(Masked { subscription, token })),
-            Err(failure) => Err(failure.masked(&token).at(request)),
+            Err(failure) => Err(self.failed(failure.masked(&token), request)),
         }
+    }
+
+    /// The error of `request`. The cause may be its token, so the next attempt gets a new one.
+    fn failed(&self, failure: Failure, request: &MessageRequest) -> ErrorObject {
+        self.http.forget(request.authentication.as_ref());
+        failure.at(request)
     }
 
     /// The server, and a mask for the token that was requested for it.

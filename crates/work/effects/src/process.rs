@@ -233,9 +233,10 @@ impl Processes {
             Err(error) => return EffectReport::of(Outcome::Err(guard_error(&error))),
         };
         let decode = outcome::decoding(context.interpreter);
-        guarded.live = LiveOutput::begin(self.options.output.as_ref(), &context, mask);
+        let of_output = mask.for_converted(request.encoding.stated());
+        guarded.live = LiveOutput::begin(self.options.output.as_ref(), &context, &of_output);
         let (stop, ended) = supervise(&mut guarded, context, None).await;
-        let (stdout, stderr) = (guarded.stdout.finish(mask), guarded.stderr.finish(mask));
+        let (stdout, stderr) = (guarded.stdout.finish(&of_output), guarded.stderr.finish(&of_output));
         let mut report = match (stop, ended) {
             (Some(stop), _) => stop.report(),
             (None, Ok(ending)) => {

@@ -296,7 +296,7 @@ pub struct ProcessRequest {
 /// The encoding of a process's output, unless that begins with a byte order mark.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum OutputEncoding {
-    /// UTF-8. On Linux, other bytes are read as the job's interpreter has always read them.
+    /// On Linux, all bytes are read as the job's interpreter has always read them. Windows treats it as unstated.
     #[default]
     Tolerant,
     /// UTF-8. Any other result is an error.
@@ -306,6 +306,15 @@ pub enum OutputEncoding {
 }
 
 impl OutputEncoding {
+    /// The encoding that the task states.
+    #[must_use]
+    pub fn stated(&self) -> Option<fleet_text::Encoding> {
+        match self {
+            Self::Stated(label) => fleet_text::Encoding::named(label),
+            Self::Tolerant | Self::Unstated => None,
+        }
+    }
+
     fn is_tolerant(&self) -> bool {
         *self == Self::Tolerant
     }

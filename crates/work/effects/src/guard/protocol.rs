@@ -6,6 +6,7 @@
 use std::path::PathBuf;
 
 use fleet_core::BootInstant;
+use fleet_workflow::machine::effect::OutputEncoding;
 use fleet_workflow::machine::event::ProcessWarning;
 use serde::{Deserialize, Serialize};
 
@@ -60,8 +61,8 @@ pub(crate) struct Launch {
     pub(crate) keeps_stdin: bool,
     /// Whether its output is read. If not, it is discarded.
     pub(crate) captures: bool,
-    /// The label of the encoding of its output. That is passed on as UTF-8.
-    pub(crate) encoding: Option<String>,
+    /// The encoding of its output.
+    pub(crate) encoding: OutputEncoding,
     /// The output streams that are the child's result.
     pub(crate) results: Vec<Stream>,
     /// Limit of each of them, bytes.

@@ -3,28 +3,33 @@
 //! On Windows it also gets the line ends of Linux, so that a workflow receives the same text from every robot. Bytes that are
 //! not valid pass, and the starter decides whether they fail the task.
 
-use fleet_text::{Encoding, Transcoder};
+use fleet_text::Transcoder;
+use fleet_workflow::machine::effect::OutputEncoding;
 
 const MARK: &[u8] = b"\xEF\xBB\xBF";
 
 /// The conversion of one stream.
 pub(super) struct OutputText {
-    transcoder: Transcoder,
+    transcoder: Option<Transcoder>,
     lines: Option<WindowsLines>,
 }
 
 impl OutputText {
-    /// For output in the encoding with this `label`, or else in UTF-8.
-    pub(super) fn new(label: Option<&str>) -> Self {
+    /// For a stream of a child with this `encoding`.
+    pub(super) fn new(encoding: &OutputEncoding, is_result: bool) -> Self {
+        // The shell around a program that prints UTF-16 does not, and its messages must stay legible.
+        let stated = encoding.stated().filter(|stated| is_result || !stated.is_utf16());
+        let is_unchanged = cfg!(unix) && *encoding == OutputEncoding::Tolerant;
         Self {
-            transcoder: Transcoder::new(label.and_then(Encoding::named)),
+            transcoder: (!is_unchanged).then(|| Transcoder::new(stated)),
             lines: cfg!(windows).then(WindowsLines::new),
         }
     }
 
     /// Adds `bytes`, and returns what is complete.
     pub(super) fn push(&mut self, bytes: &[u8], is_last: bool) -> Vec<u8> {
-        let text = self.transcoder.push(bytes, is_last);
+        let text =
+            self.transcoder.as_mut().map_or_else(|| bytes.to_vec(), |transcoder| transcoder.push(bytes, is_last));
         match &mut self.lines {
             Some(lines) => lines.push(&text, is_last),
             None => text,

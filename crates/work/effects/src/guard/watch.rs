@@ -117,9 +117,13 @@ async fn watch(launch: Launch, prepared: Prepared, orders: &mut Orders, reports:
     };
     reports.queue(&FromGuard::Started { process_id: tree.process_id() });
     let mut input = Input::open(streams.stdin, launch.stdin.into_bytes(), launch.keeps_stdin);
-    let text = || OutputText::new(launch.encoding.as_deref());
-    let mut stdout = Output { pipe: streams.stdout, stream: Stream::Stdout, text: text() };
-    let mut stderr = Output { pipe: streams.stderr, stream: Stream::Stderr, text: text() };
+    let output = |pipe, stream| Output {
+        pipe,
+        stream,
+        text: OutputText::new(&launch.encoding, launch.results.contains(&stream)),
+    };
+    let mut stdout = output(streams.stdout, Stream::Stdout);
+    let mut stderr = output(streams.stderr, Stream::Stderr);
     while state.ending().is_none() {
         tokio::select! {
             order = orders.next() => match order {

@@ -89,10 +89,11 @@ impl Processes {
                 let command = plan::program_of(language.into());
                 let server = Server { command, arguments: &arguments, environment: &environment };
                 let mut launch = plan::launch_server(&self.options, &identity, server, String::new(), lease.end())?;
+                // Without a folder of its job, a process installs its own libraries.
+                if job.is_none_or(|(_, role)| role == CodeRole::Installer) {
+                    launch.environment.extend(self.options.environment.authority_files.iter().cloned());
+                }
                 if let Some((workplace, role)) = job {
-                    if role == CodeRole::Installer {
-                        launch.environment.extend(self.options.environment.authority_files.iter().cloned());
-                    }
                     self.wall_in(&mut launch, workplace, role)?;
                 }
                 Launch { has_temporary_dir: true, ..launch }

@@ -113,7 +113,7 @@ pub(super) fn launch(
         has_temporary_dir: false,
         keeps_stdin: false,
         captures: request.awaits,
-        encoding: super::plan::stated_encoding(request),
+        encoding: request.encoding.clone(),
         results: super::plan::results(request.returns),
         output_bytes_max: fleet_core::limits::PROCESS_OUTPUT_BYTES_MAX,
         lease_end,

@@ -81,7 +81,7 @@ pub(crate) fn launch_server(
         has_temporary_dir: false,
         keeps_stdin: true,
         captures: true,
-        encoding: None,
+        encoding: OutputEncoding::Tolerant,
         results: vec![Stream::Stdout],
         output_bytes_max: PROCESS_OUTPUT_BYTES_MAX,
         lease_end,
@@ -155,7 +155,7 @@ pub(crate) fn launch(
         has_temporary_dir: false,
         keeps_stdin: false,
         captures: request.awaits,
-        encoding: stated_encoding(request),
+        encoding: request.encoding.clone(),
         results: results(request.returns),
         output_bytes_max: PROCESS_OUTPUT_BYTES_MAX,
         lease_end,
@@ -212,14 +212,6 @@ pub(super) fn results(returns: ProcessReturn) -> Vec<Stream> {
         ProcessReturn::Stderr => vec![Stream::Stderr],
         ProcessReturn::All => vec![Stream::Stdout, Stream::Stderr],
         ProcessReturn::Code | ProcessReturn::None => Vec::new(),
-    }
-}
-
-/// The label of the encoding that `request` states for its output.
-pub(super) fn stated_encoding(request: &ProcessRequest) -> Option<String> {
-    match &request.encoding {
-        OutputEncoding::Stated(label) => Some(label.clone()),
-        OutputEncoding::Tolerant | OutputEncoding::Unstated => None,
     }
 }
 

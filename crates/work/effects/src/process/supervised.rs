@@ -10,6 +10,7 @@ use std::time::Duration;
 use fleet_core::BootInstant;
 use fleet_tool_api::reserved::Extent;
 use fleet_tool_api::walls::Walls;
+use fleet_workflow::machine::effect::OutputEncoding;
 use serde_json::Value;
 
 use super::container::configures_client;
@@ -178,7 +179,7 @@ impl Supervisor {
             stdin: String::new(),
             keeps_stdin: false,
             captures: true,
-            encoding: None,
+            encoding: OutputEncoding::Tolerant,
             results: Vec::new(),
             output_bytes_max: 0,
             lease_end,

@@ -4,7 +4,7 @@ use encoding_rs::{Encoding, WINDOWS_1252};
 
 /// The code pages in which a secret is masked.
 const LABELS: &str = "cp866 windows-874 cp1250 cp1251 cp1252 cp1253 cp1254 cp1255 cp1256 cp1257 cp1258 iso-8859-2 \
-    iso-8859-5 iso-8859-7 iso-8859-15 koi8-u macintosh shift_jis euc-jp euc-kr gbk big5 utf-8";
+    iso-8859-5 iso-8859-7 iso-8859-15 koi8-u macintosh shift_jis euc-jp euc-kr gbk big5";
 /// The characters from byte 128 on in the code pages 850, 852 and 858, which `encoding_rs` lacks.
 const DOS_PAGES: [&str; 3] = [
     "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜø£Ø×ƒáíóúñÑªº¿®¬½¼¡«»░▒▓│┤ÁÂÀ©╣║╗╝¢¥┐\

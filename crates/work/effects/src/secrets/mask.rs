@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use fleet_core::limits::LOG_TAIL_BYTES_MAX;
 use fleet_effect_api::EffectReport;
+use fleet_text::{Encoding, Transcoder};
 use fleet_workflow::expr::uri;
 use fleet_workflow::machine::event::{Outcome, ProcessWarning};
 use reqwest::Url;
@@ -205,6 +206,25 @@ impl Mask {
         // The longest first, because one secret may contain another.
         self.texts.sort_by(|one, other| other.len().cmp(&one.len()).then_with(|| one.cmp(other)));
         self.texts.dedup();
+    }
+
+    /// The same mask for output that may be converted from UTF-16 because of its mark, or from a `stated` encoding. A program
+    /// may have printed a secret in another one, and the garbled text would still tell it.
+    pub(crate) fn for_converted(&self, stated: Option<Encoding>) -> Self {
+        let mut texts = Vec::new();
+        for encoding in stated.into_iter().chain([Encoding::UTF_16LE]) {
+            // A unit of UTF-16 may begin at the second byte of the secret.
+            let starts = if encoding.is_utf16() { 0..2 } else { 0..1 };
+            for bytes in self.encoded().filter(|bytes| !encoding.is_utf16() || !bytes.contains(&0)) {
+                let read = |start: usize| Transcoder::new(Some(encoding)).push(&bytes[start..], false);
+                texts.extend(starts.clone().filter_map(|start| String::from_utf8(read(start)).ok()));
+            }
+        }
+        texts.retain(|text| text.len() >= MASKED_BYTES_MIN);
+
+        let mut mask = self.clone();
+        mask.extend(&Self { texts, ..Self::default() });
+        mask
     }
 
     /// The same mask, whose replacements count as those of `other`.

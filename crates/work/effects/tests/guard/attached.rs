@@ -21,6 +21,7 @@ pub(crate) const CASES: &[Case] = &[
     ("secret_is_masked_before_output_is_cut", || block_on(secret_is_masked_before_output_is_cut())),
     ("output_is_text_in_its_encoding_or_an_error", || block_on(output_is_text_in_its_encoding_or_an_error())),
     ("secret_is_masked_in_utf_16", || block_on(secret_is_masked_in_utf_16())),
+    ("secret_is_masked_in_a_wrong_encoding", || block_on(secret_is_masked_in_a_wrong_encoding())),
     ("large_input_does_not_block", || block_on(large_input_does_not_block())),
     ("scripts_run_in_their_interpreters", || block_on(scripts_run_in_their_interpreters())),
     ("too_much_output_fails_the_task", || block_on(too_much_output_fails_the_task())),
@@ -73,12 +74,35 @@ async fn secret_is_masked_in_utf_16() {
     let fixture = Fixture::allowing(&["shell", "secret:key"], Lease::unlimited());
     for encoding in ["UTF-16LE", "UTF-16BE", "UTF-16"] {
         let mut request = shell(&format!("printf %s \"$KEY\" | iconv -f UTF-8 -t {encoding} >&2"), ProcessReturn::None);
+        request.encoding = OutputEncoding::Unstated;
         request.environment = vec![("KEY".to_owned(), String::new())].into();
         let place = SecretPlace { pointer: "/Process/environment/0/1".to_owned(), at: 0, keys: vec!["key".to_owned()] };
         let sealed = SecretEffect { effect: Effect::Process(request), secrets: vec![place], connection: None };
         let report = fixture.effects.run(fixture.context.clone(), &Effect::Secret(Box::new(sealed))).await;
         assert!(report.stderr_tail.replace('\0', "").starts_with("***\n"), "{encoding}: {report:?}");
     }
+}
+
+async fn secret_is_masked_in_a_wrong_encoding() {
+    let fixture = Fixture::allowing(&["shell", "secret:key"], Lease::unlimited());
+    let stated = |label: &str| OutputEncoding::Stated(label.to_owned());
+    for (encoding, command) in [
+        (stated("utf-16le"), r#"printf '%s..' "$KEY""#),
+        (stated("utf-16le"), r#"printf '.%s..' "$KEY""#),
+        (stated("cp850"), r#"printf %s "$KEY" | iconv -t UTF-16LE"#),
+        (OutputEncoding::Unstated, r#"printf x | iconv -t UTF-16; printf '%s..' "$KEY""#),
+    ] {
+        let mut request = ProcessRequest { encoding, ..shell(command, ProcessReturn::Stdout) };
+        request.environment = vec![("KEY".to_owned(), String::new())].into();
+        let place = SecretPlace { pointer: "/Process/environment/0/1".to_owned(), at: 0, keys: vec!["key".to_owned()] };
+        let sealed = SecretEffect { effect: Effect::Process(request), secrets: vec![place], connection: None };
+        let report = fixture.effects.run(fixture.context.clone(), &Effect::Secret(Box::new(sealed))).await;
+        assert!(report.stdout_tail.contains("***"), "{command}: {report:?}");
+    }
+
+    let failing =
+        ProcessRequest { encoding: stated("utf-16le"), ..shell("echo no file >&2; exit 1", ProcessReturn::Stdout) };
+    assert_eq!(error(fixture.run(failing).await).detail.as_deref(), Some("exit code 1: no file"));
 }
 
 async fn programs_of_one_job_wait_for_its_share() {
