@@ -30,7 +30,8 @@ class OneNode(Case):
 
     def test_jobs_cannot_read_the_data_directory(self):
         path = native(self.node.data / "admin.json")
-        spellings = [path, path.replace("desk", "DESK"), "\\\\?\\" + path, "DESK\\work\\..\\ADMIN.JSON"]
+        detour = native(self.node.data) + "\\work\\..\\ADMIN.JSON"
+        spellings = [path, path.replace("desk", "DESK"), "\\\\?\\" + path, detour]
         reasons = dict.fromkeys(spellings, "may not use the node's data directory")
         reasons |= {path.replace("desk", "desk."): "final space or dot", path + "::$DATA": "hidden stream"}
         for spelling, reason in reasons.items():

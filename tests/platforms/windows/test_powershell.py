@@ -61,7 +61,7 @@ class PowerShell(Case):
 
     def test_null_is_refused_and_a_quoted_false_gets_a_warning(self):
         task = shell("powershell", "$args", arguments=["false", "${ null }"])
-        self.assertIn("argument 2 is null", self.refusal(task))
+        self.assertIn("puts null into a text", self.refusal(task))
         checked = run([*windows("fleetctl"), "validate", native(self.save(workflow(task)))])
         self.assertIn("${ false }", checked.stdout + checked.stderr)
 

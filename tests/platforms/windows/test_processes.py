@@ -86,7 +86,7 @@ class Processes(Case):
         self.assertEqual(self.result(script("python", "print('5 € 日本')")), "5 € 日本\n")
 
     def test_other_output_needs_its_encoding(self):
-        for encoding in ["cp1252", "cp850", "utf-16-le"]:
+        for encoding in ["cp1252", "cp850", "utf-16le"]:
             task = writing("Größe\r\n", encoding)
             self.assertIn("`encoding`", self.refusal(task))
             self.assertEqual(self.result(printing_in(encoding, task)), "Größe\n", encoding)
