@@ -372,10 +372,12 @@ impl Mask {
     pub(super) fn encoded(&self) -> impl Iterator<Item = Cow<'_, [u8]>> {
         self.texts.iter().flat_map(|text| {
             let legacy = output_text::legacy_bytes(text).filter(|bytes| bytes.len() >= MASKED_BYTES_MIN);
-            let mut wide: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
-            // Without its last zero, Latin text is found in both byte orders.
-            wide.pop_if(|byte| *byte == 0);
-            [Some(Cow::Borrowed(text.as_bytes())), legacy.map(Cow::Owned), Some(Cow::Owned(wide))].into_iter().flatten()
+            let wide = Encoding::UTF_16LE.encode(text).map(|mut bytes| {
+                // Without its last zero, Latin text is found in both byte orders.
+                bytes.pop_if(|byte| *byte == 0);
+                bytes
+            });
+            [Some(Cow::Borrowed(text.as_bytes())), legacy.map(Cow::Owned), wide.map(Cow::Owned)].into_iter().flatten()
         })
     }
 

@@ -4,7 +4,7 @@ use std::fs;
 use std::time::Duration;
 
 use fleet_core::{BootInstant, Clock, JobId, SystemClock};
-use fleet_effects::{EffectContext, Error, Interruption, Lease, guard};
+use fleet_effects::{EffectContext, EffectReport, Error, Interruption, Lease, guard};
 use fleet_workflow::machine::effect::{
     Effect, OutputEncoding, ProcessRequest, ProcessReturn, Program, ScriptLanguage, ScriptSource,
 };
@@ -37,6 +37,14 @@ pub(crate) const CASES: &[Case] = &[
     ("lock_shows_running_guards", || block_on(lock_shows_running_guards())),
     ("programs_of_one_job_wait_for_its_share", || block_on(programs_of_one_job_wait_for_its_share())),
 ];
+
+/// Runs `request` with the secret `key` in the variable `KEY`.
+async fn run_with_key(fixture: &Fixture, mut request: ProcessRequest) -> EffectReport {
+    request.environment = vec![("KEY".to_owned(), String::new())].into();
+    let place = SecretPlace { pointer: "/Process/environment/0/1".to_owned(), at: 0, keys: vec!["key".to_owned()] };
+    let sealed = SecretEffect { effect: Effect::Process(request), secrets: vec![place], connection: None };
+    fixture.effects.run(fixture.context.clone(), &Effect::Secret(Box::new(sealed))).await
+}
 
 /// `iconv` writes the bytes.
 async fn output_is_text_in_its_encoding_or_an_error() {
@@ -75,10 +83,7 @@ async fn secret_is_masked_in_utf_16() {
     for encoding in ["UTF-16LE", "UTF-16BE", "UTF-16"] {
         let mut request = shell(&format!("printf %s \"$KEY\" | iconv -f UTF-8 -t {encoding} >&2"), ProcessReturn::None);
         request.encoding = OutputEncoding::Unstated;
-        request.environment = vec![("KEY".to_owned(), String::new())].into();
-        let place = SecretPlace { pointer: "/Process/environment/0/1".to_owned(), at: 0, keys: vec!["key".to_owned()] };
-        let sealed = SecretEffect { effect: Effect::Process(request), secrets: vec![place], connection: None };
-        let report = fixture.effects.run(fixture.context.clone(), &Effect::Secret(Box::new(sealed))).await;
+        let report = run_with_key(&fixture, request).await;
         assert!(report.stderr_tail.replace('\0', "").starts_with("***\n"), "{encoding}: {report:?}");
     }
 }
@@ -92,11 +97,8 @@ async fn secret_is_masked_in_a_wrong_encoding() {
         (stated("cp850"), r#"printf %s "$KEY" | iconv -t UTF-16LE"#),
         (OutputEncoding::Unstated, r#"printf x | iconv -t UTF-16; printf '%s..' "$KEY""#),
     ] {
-        let mut request = ProcessRequest { encoding, ..shell(command, ProcessReturn::Stdout) };
-        request.environment = vec![("KEY".to_owned(), String::new())].into();
-        let place = SecretPlace { pointer: "/Process/environment/0/1".to_owned(), at: 0, keys: vec!["key".to_owned()] };
-        let sealed = SecretEffect { effect: Effect::Process(request), secrets: vec![place], connection: None };
-        let report = fixture.effects.run(fixture.context.clone(), &Effect::Secret(Box::new(sealed))).await;
+        let request = ProcessRequest { encoding, ..shell(command, ProcessReturn::Stdout) };
+        let report = run_with_key(&fixture, request).await;
         assert!(report.stdout_tail.contains("***"), "{command}: {report:?}");
     }
 
@@ -238,11 +240,8 @@ async fn process_returns_results_and_errors() {
 async fn secret_is_masked_before_output_is_cut() {
     let fixture = Fixture::allowing(&["shell", "secret:key"], Lease::unlimited());
     // The detail of an error has the last 512 bytes, which begin within the secret.
-    let mut request = shell("printf '%s%0508d' \"$KEY\" 0 >&2; exit 3", ProcessReturn::None);
-    request.environment = vec![("KEY".to_owned(), String::new())].into();
-    let place = SecretPlace { pointer: "/Process/environment/0/1".to_owned(), at: 0, keys: vec!["key".to_owned()] };
-    let sealed = SecretEffect { effect: Effect::Process(request), secrets: vec![place], connection: None };
-    let report = fixture.effects.run(fixture.context.clone(), &Effect::Secret(Box::new(sealed))).await;
+    let request = shell("printf '%s%0508d' \"$KEY\" 0 >&2; exit 3", ProcessReturn::None);
+    let report = run_with_key(&fixture, request).await;
     assert!(report.stderr.starts_with(b"***0") && report.stderr_tail.starts_with("***0"), "{report:?}");
     let detail = error(report).detail.unwrap();
     assert!(detail.starts_with("exit code 3: ***0"), "{detail}");
