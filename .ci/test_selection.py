@@ -31,7 +31,7 @@ class SelectionTest(unittest.TestCase):
         return total
 
     def test_unknown_and_global_paths_select_everything(self) -> None:
-        paths = ["new/file", "crates/ops/removed/src/lib.rs", "docs-old/a.md", "Cargo.toml", ".ci/run"]
+        paths = ["new/file", "crates/features/removed/src/lib.rs", "docs-old/a.md", "Cargo.toml", ".ci/run"]
         for path in paths:
             self.assertEqual(self.select(path).filterset(), "all()", path)
 
@@ -42,7 +42,7 @@ class SelectionTest(unittest.TestCase):
         self.assertTrue(selected.has_simulation)
 
     def test_area_selects_its_users_and_its_suites(self) -> None:
-        selected = self.select("crates/ops/backup/src/lib.rs")
+        selected = self.select("crates/features/backup/src/lib.rs")
         self.assertLessEqual({"fleet-backup", "fleetd"}, selected.crates)
         self.assertNotIn("fleet-store", selected.crates)
         self.assertIn("operations", selected.suites)

@@ -54,7 +54,7 @@ fn unexpected_responses_fail_or_warn() {
 #[test]
 #[ignore = "slow: runs many operations; needs root, Python and Google's discovery documents"]
 fn sheets_requests_fit_the_discovery_document() {
-    run_isolated("tests/connectors", &["test_sheets"]);
+    run_isolated("tests/connectors", &["test_sheets", "test_casare"]);
 }
 
 #[test]

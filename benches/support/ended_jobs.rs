@@ -8,12 +8,17 @@ use std::time::Duration;
 
 use fleet_core::limits::PRIORITY_NORMAL;
 use fleet_core::{Clock, Fence, GroupId, JobId, NodeId, SessionId, SystemClock};
+use fleet_model::command::{Action, Command};
+use fleet_model::fsm::{EntryPosition, apply};
+use fleet_model::jobs::command::{Next, Records, Submission};
+use fleet_model::jobs::record::{CommandId, Ending, JobSpec, JournalRecord};
+use fleet_model::members::command::NodeAdmission;
+use fleet_model::members::record::NodeProfile;
+use fleet_model::queues::command::QueueCommand;
+use fleet_model::queues::record::Terms;
+use fleet_model::{jobs, members};
 use fleet_protocol::pb::v1;
-use fleet_replication::command::{Action, Command, Next, NodeAdmission, QueueCommand, Records, Submission};
-use fleet_replication::fsm::{EntryPosition, apply};
-use fleet_store::Store;
-use fleet_store::record::{CommandId, Content, Ending, JobSpec, JournalRecord, NodeProfile, Terms};
-use fleet_store::state::{jobs, members};
+use fleet_store::{Content, Store};
 
 use crate::harness::cluster::{Cluster, START_BOUND};
 use crate::harness::jobs::{submit, until_state};

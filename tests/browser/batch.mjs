@@ -68,7 +68,11 @@ await scenario('upload a long file from a spreadsheet, and leave out a bad row',
   await person.page.waitForFunction('document.querySelector("[type=file]").validationMessage.includes("fleetctl queue add")');
 
   const rows = Array.from({ length: 2100 }, (_, number) => `INV-${number};Müller, Köln;${number},50\r\n`);
+  person.expectedStatuses.add(400);
   await upload(person, 'bills.csv', Buffer.from(`invoice;supplier;amount\r\n${rows.join('')}INV-X;Globex;\r\n`, 'latin1'));
+  await person.sees('not UTF-8');
+  await person.page.getByLabel('Encoding').fill('windows-1252');
+  await person.click('button', 'Update the preview');
   await person.sees('1 of 2,101 items cannot be added');
   await person.find('row', '2 "INV-0" "Müller, Köln" 0.5').waitFor();
   await inspect(person, 'batch-upload');

@@ -9,6 +9,7 @@ use crate::chaos::saturated::Burners;
 use crate::harness::cluster::Cluster;
 use crate::harness::jobs::read;
 use crate::harness::recorder::Recorder;
+use crate::harness::seed::sized;
 use crate::harness::tool::{Operator, words};
 use crate::harness::wait::until;
 use crate::harness::workflows::calls;
@@ -16,7 +17,11 @@ use crate::harness::workflows::calls;
 /// Time limit for a step on the overloaded machine.
 const OVERLOAD_BOUND: Duration = Duration::from_secs(600);
 
-/// Submits 200 jobs of one call each under the load, which is still running afterwards.
+fn job_count() -> usize {
+    sized(40, 200, 200)
+}
+
+/// Submits jobs of one call each under the load, which is still running afterwards.
 async fn submit_under_load(cluster: &Cluster, recorder: &Recorder) -> (Vec<String>, Burners) {
     let file = cluster.root().join("pay.json");
     std::fs::write(&file, calls(&recorder.url(), "pay", 1, 500)).expect("the directory is writable");
@@ -25,14 +30,14 @@ async fn submit_under_load(cluster: &Cluster, recorder: &Recorder) -> (Vec<Strin
     let operator = Operator::at(endpoints.join(","));
 
     let burners = Burners::start(60);
-    let submit = |number: u32| {
+    let submit = |number: usize| {
         let (operator, file) = (&operator, &file);
         async move {
             let arguments = ["submit", file, "--idempotency-key", &number.to_string()];
             until("a job to be accepted", OVERLOAD_BOUND, || operator.try_run(&arguments)).await.trim().to_owned()
         }
     };
-    (stream::iter(0..200).map(submit).buffered(8).collect().await, burners)
+    (stream::iter(0..job_count()).map(submit).buffered(8).collect().await, burners)
 }
 
 async fn until_all_completed(cluster: &Cluster, jobs: &[String]) {
@@ -55,7 +60,7 @@ async fn patient_site_repeats_no_call_under_overload() {
 
     let (jobs, _burners) = submit_under_load(&cluster, &recorder).await;
     until_all_completed(&cluster, &jobs).await;
-    assert_eq!(recorder.requests().len(), 200, "each call is sent once");
+    assert_eq!(recorder.requests().len(), jobs.len(), "each call is sent once");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -67,6 +72,6 @@ async fn default_site_loses_no_job_under_overload() {
 
     until_all_completed(&cluster, &jobs).await;
     let keys: BTreeSet<String> = recorder.requests().into_iter().map(|request| request.key).collect();
-    eprintln!("{} calls for 200 jobs", recorder.requests().len());
-    assert_eq!(keys.len(), 200, "a repeated call has the key of the first");
+    eprintln!("{} calls for {} jobs", recorder.requests().len(), jobs.len());
+    assert_eq!(keys.len(), jobs.len(), "a repeated call has the key of the first");
 }

@@ -32,9 +32,10 @@ fn running(root: &str) -> Vec<String> {
 pub(crate) async fn check_that_rollouts_end_on_one_version() {
     let mut testbed = Testbed::new("services", 3, false).await;
     let (admin, root) = (operator(&testbed, 0..3), testbed.cluster.root().display().to_string());
+    let lock = testbed.cluster.shared().join("lock");
     let file = |answer: &str| {
         let watched = json!({ "deploy": { "update_config": { "monitor": "1s" } } });
-        let alone = json!({ "environment": { "LOCK": format!("{root}/lock") }, "x-fleet": { "exclusive": true } });
+        let alone = json!({ "environment": { "LOCK": lock }, "x-fleet": { "exclusive": true } });
         json!({ "services": { "web": web(answer, PORT, 4, &watched), "alone": process(answer, &alone) } })
     };
     admin.until_services().await;
@@ -95,6 +96,6 @@ pub(crate) async fn check_that_rollouts_end_on_one_version() {
             errors.first()
         );
         assert_eq!(errors, [""; 0], "the other nodes repeat a request that has no response");
-        assert_eq!(std::fs::read_to_string(format!("{root}/lock.twice")).ok(), None, "the exclusive service ran twice");
+        assert_eq!(std::fs::read_to_string(lock.with_extension("twice")).ok(), None, "the exclusive service ran twice");
     }
 }

@@ -26,9 +26,8 @@ pub(crate) const PORTS: (u16, u16) = (7000, 8000);
 const HEAL_BOUND: Duration = Duration::from_secs(60);
 /// Time limit for a node to report its leader.
 const LEADER_TIMEOUT: Duration = Duration::from_millis(500);
-/// Permissions for the jobs, which travel between all sites, and stores that fit the small disks.
-const CONFIG: &str = "robot: {allow: {http: [\"*\"], shell: true}}\n\
-                      sites: {admitted: [\"*\"]}\n\
+/// Jobs travel between all sites, and the stores fit the small disks.
+const CONFIG: &str = "sites: {admitted: [\"*\"]}\n\
                       store: {reserve-bytes: 16777216, cache-bytes: 16777216}\n";
 
 /// The layout of a fleet.
@@ -82,7 +81,8 @@ impl Testbed {
         cluster.ports = Some(PORTS);
         let clock = has_clock.then(|| WallClock::new(&cluster, "all"));
         let links = if actor_links_enabled() { "" } else { "actors: {links: false}\n" };
-        let config = cluster.write_config(&format!("{CONFIG}{links}"));
+        let robot = serde_json::json!({"allow": {"http": ["*"], "shell": true}, "folders": cluster.named_folders()});
+        let config = cluster.write_config(&format!("robot: {robot}\n{CONFIG}{links}"));
         for (site, count) in sites {
             let first = cluster.nodes.len();
             // A new site creates its own tokens, so the founder's token must admit all its machines.

@@ -173,7 +173,7 @@ async fn job_avoids_sites_that_forbid_its_http_host() {
     assert!(declined.reason.starts_with("came back from site plant"), "it runs only there: {declined:?}");
     let new_job_id = fleet_core::JobId::generate().as_bytes().to_vec();
     let retried = here.retry_job(v1::RetryJobRequest { job: sent, new_job_id, from: None }).await.unwrap().job_id;
-    let retried = fleet_operations::views::job_id(&retried).unwrap();
+    let retried = fleet_protocol::text::job_id(&retried).unwrap();
     assert_eq!(until_state(&here, &retried, "failed").await.reason, declined.reason, "its retry goes there too");
     // The plant is linked and has reported what its robots may do, so this job stays here.
     let tagged = submit_to(&here, workflows::calls(&recorder.url(), "t", 1, 0), "", &["press"]).await;

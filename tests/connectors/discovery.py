@@ -72,7 +72,7 @@ class GoogleService(Service):
             assert f"{request.headers.get_content_maintype()}/*" in method["mediaUpload"]["accept"]
             assert len(request.body) <= int(method["mediaUpload"]["maxSize"])
         elif request.body:
-            self.check(request.json(), method["request"])
+            self.check(request.json(), method.get("request", {"type": "object", "properties": {}}))
 
         reply = getattr(self, "_".join(method["id"].split(".")[-2:]))(request, *values)
         return reply if isinstance(reply, Reply) else self.reply(request, reply, method["response"])

@@ -59,17 +59,28 @@ class Telegram(Service):
     def respond(self, request):
         _, bot, method = request.path.split("/")
         assert (request.method, bot) == ("POST", f"bot123:{TOKEN}")
-        message = {"message_id": 7, "date": 1743400000, "chat": {"id": CHAT, "type": "supergroup", "title": "Team"}}
-        if method == "sendMessage":
-            self.arguments = request.json()
-            message["text"] = self.arguments["text"]
-        else:
-            self.arguments = self.read_form(request)
-            message["document"] = {"file_id": "a", "file_unique_id": "b"}
-
+        is_form = request.headers.get_content_type() == "multipart/form-data"
+        self.arguments = self.read_form(request) if is_form else request.json()
         typed(f'Telegram.Opts<never>["{method}"]', self.arguments)
         reply_type = f'Telegram.ApiSuccess<ReturnType<Telegram.ApiMethods<never>["{method}"]>>'
-        return Reply(typed(reply_type, {"ok": True, "result": message}))
+        return Reply(typed(reply_type, {"ok": True, "result": self.result(method)}))
+
+    def result(self, method):
+        message = {"message_id": 7, "date": 1743400000, "chat": {"id": CHAT, "type": "supergroup", "title": "Team"}}
+        text = {"text": self.arguments.get("text", "a")}
+        file = {"file_id": "a", "file_unique_id": "b"}
+        sender = {"from": {"id": 1, "is_bot": False, "first_name": "Ada"}}
+        updates = [{"update_id": number, "message": message | text | sender} for number in (4, 5)]
+        return {
+            "sendMessage": message | text,
+            "sendDocument": message | {"document": file},
+            "sendPhoto": message | {"photo": [file | {"width": 1, "height": 1}]},
+            "sendLocation": message | {"location": {"latitude": 1, "longitude": 1}},
+            "editMessageText": message | text | {"edit_date": 1743400001},
+            "deleteMessage": True,
+            "answerCallbackQuery": True,
+            "getUpdates": [update for update in updates if update["update_id"] >= self.arguments.get("offset", 0)],
+        }[method]
 
     def read_form(self, request):
         head = f"Content-Type: {request.headers['Content-Type']}\r\n\r\n".encode()
@@ -77,6 +88,6 @@ class Telegram(Service):
         assert not form.defects, form.defects
 
         parts = {part.get_param("name", header="Content-Disposition"): part for part in form.iter_parts()}
-        self.document = parts["document"].get_payload(decode=True)
+        self.document = next(part for part in parts.values() if part.get_filename()).get_payload(decode=True)
         texts = {name: part.get_filename() or part.get_payload(decode=True).decode() for name, part in parts.items()}
-        return with_json(texts, "reply_parameters", "disable_content_type_detection")
+        return with_json(texts, "reply_parameters", "disable_content_type_detection", "disable_notification")

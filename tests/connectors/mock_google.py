@@ -77,6 +77,7 @@ class Drive(GoogleService):
         self.files = {"shared": {"id": "shared", "name": "Shared", "mimeType": FOLDER, "driveId": "D", "parents": []}}
         self.contents = {}
         self.is_incomplete = False
+        self.permissions = []
 
     def add(self, name, content=None, **more):
         file = {"id": f"f{len(self.files)}", "name": name, "mimeType": "application/pdf", "parents": ["shared"]} | more
@@ -103,6 +104,10 @@ class Drive(GoogleService):
 
     def files_list(self, request):
         query = request.query
+        if query["corpora"] != "drive":
+            files, token = page_of(list(self.files.values()), query.get("pageToken"))
+            return {"files": files, "nextPageToken": token, "incompleteSearch": self.is_incomplete}
+
         assert query["supportsAllDrives"] == query["includeItemsFromAllDrives"] == "true"
         assert (query["corpora"], query["driveId"]) == ("drive", "D")
         grammar = r"'(\w+)' in parents and trashed = false(?: and name = '((?:[^'\\]|\\['\\])*)')?"
@@ -115,10 +120,43 @@ class Drive(GoogleService):
         return {"files": files, "nextPageToken": token, "incompleteSearch": self.is_incomplete}
 
     def files_create(self, request):
-        return self.open_session(request, request.json())
+        if "uploadType" in request.query:
+            return self.open_session(request, request.json())
+        return self.files[self.add(**request.json())]
+
+    def files_copy(self, request, file):
+        copied = {name: self.files[file][name] for name in ["name", "parents"]} | request.json()
+        return self.files[self.add(content=self.contents[file], **copied)]
 
     def files_update(self, request, file):
-        return self.open_session(request, self.files[file])
+        if "uploadType" in request.query:
+            return self.open_session(request, self.files[file])
+
+        added, removed = (request.parameters.get(name, []) for name in ["addParents", "removeParents"])
+        parents = [parent for parent in self.files[file]["parents"] + added if parent not in removed]
+        assert len(parents) == 1, parents
+        self.files[file] |= request.json() | {"parents": parents}
+        return self.files[file]
+
+    def files_delete(self, request, file):
+        return Reply(status=204) if self.files.pop(file, None) else google_error(404, "notFound")
+
+    def permissions_create(self, request, file):
+        permission = request.json()
+        assert "emailAddress" in permission or "sendNotificationEmail" not in request.query
+        self.permissions.append(permission | {"id": f"p{len(self.permissions)}"})
+        return self.permissions[-1]
+
+    def permissions_list(self, request, file):
+        permissions, token = page_of(self.permissions, request.query.get("pageToken"))
+        return {"permissions": permissions, "nextPageToken": token}
+
+    def permissions_get(self, request, file, permission):
+        return next((other for other in self.permissions if other["id"] == permission), google_error(404, "notFound"))
+
+    def permissions_delete(self, request, file, permission):
+        self.permissions = [other for other in self.permissions if other["id"] != permission]
+        return Reply(status=204)
 
     def open_session(self, request, file):
         assert (request.query["uploadType"], request.query["supportsAllDrives"]) == ("resumable", "true")
@@ -136,9 +174,11 @@ class Gmail(GoogleService):
         self.inbox = {}
         self.attachments = []
         self.sent = []
+        self.labels = {}
 
     def labels_list(self, request, user):
-        return {"labels": [{"id": "INBOX", "name": "INBOX"}, {"id": "Label_1", "name": "Paid / 2025"}]}
+        system = [{"id": name, "name": name, "type": "system"} for name in ["INBOX", "UNREAD"]]
+        return {"labels": [*system, {"id": "Label_1", "name": "Paid / 2025", "type": "user"}]}
 
     def messages_list(self, request, user):
         self.search = request.query
@@ -154,7 +194,20 @@ class Gmail(GoogleService):
         if request.query.get("format") == "metadata":
             wanted = request.parameters["metadataHeaders"]
             payload = {"headers": [header for header in payload["headers"] if header["name"] in wanted]}
-        return {"id": name, "labelIds": ["INBOX", "UNREAD"], "internalDate": "1743408000123", "payload": payload}
+        return self.summary(name) | {"internalDate": "1743408000123", "snippet": "Start", "payload": payload}
+
+    def summary(self, name):
+        return {"id": name, "threadId": f"t-{name}", "labelIds": self.labels.get(name, ["INBOX", "UNREAD"])}
+
+    def messages_modify(self, request, user, name):
+        change = request.json()
+        kept = [label for label in self.summary(name)["labelIds"] if label not in change["removeLabelIds"]]
+        self.labels[name] = list(dict.fromkeys(kept + change["addLabelIds"]))
+        return self.summary(name)
+
+    def messages_trash(self, request, user, name):
+        self.labels[name] = ["TRASH"]
+        return self.summary(name)
 
     def describe(self, part):
         headers = [{"name": name, "value": str(value)} for name, value in part.items()]

@@ -113,7 +113,7 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body)
 
-    do_GET = do_POST = do_PUT = do_PATCH = exchange
+    do_GET = do_POST = do_PUT = do_PATCH = do_DELETE = exchange
 
     def log_message(self, *arguments):
         pass

@@ -99,9 +99,9 @@ class TeamsTest(ConnectorCase):
         self.call("teams.send", text="**a**", markup=True)
         self.assertEqual(self.teams.blocks, [{"markdown": "**a**"}])
 
-    def test_acceptance_without_a_sign_of_teams_has_a_warning(self) -> None:
+    def test_acceptance_needs_no_header(self) -> None:
         self.teams.inject(Reply(status=202))
-        self.assertEqual(self.call("teams.send", ".warningDetails[0].kind", text="a"), "unconfirmed")
+        self.assertEqual(self.call("teams.send", text="a"), {"accepted": True})
 
     def test_older_webhook_confirms_in_two_ways(self) -> None:
         for reply in [Reply(b"1"), Reply({"statusCode": 200, "isSuccessStatusCode": True})]:
@@ -157,3 +157,40 @@ class TelegramTest(ConnectorCase):
         self.fails("4096", "telegram.send", text="a" * 4097)
         self.fails("50 MB", "telegram.sendFile", path=self.sparse_file(51 << 20))
         self.assertEqual(len(self.telegram.requests), 2)
+
+    def test_photo_is_uploaded_or_linked(self):
+        self.assert_has(self.call("telegram.sendPhoto", path=self.file("a.png"), text="a", silent=True), id=7)
+        self.assert_has(self.telegram.arguments, photo="a.png", caption="a", disable_notification=True)
+        self.assertEqual(self.telegram.document, BINARY)
+
+        self.assert_has(self.call("telegram.sendPhoto", url="https://shop.example/a.png"), id=7)
+        self.assertEqual(self.telegram.arguments, {"chat_id": CHAT, "photo": "https://shop.example/a.png"})
+        self.fails("either `path` or `url`", "telegram.sendPhoto")
+
+    def test_location_is_sent_once(self):
+        self.assertEqual(self.call("telegram.sendLocation", latitude=52.5, longitude=-13), {"id": 7, "chat": CHAT})
+        self.assert_has(self.telegram.arguments, latitude=52.5, longitude=-13)
+        self.telegram.inject(HANG_UP)
+        self.fails("/lost", "telegram.sendLocation", latitude=0, longitude=0)
+
+    def test_edit_is_repeated_after_an_outage_but_no_deletion(self):
+        self.telegram.inject(HANG_UP)
+        self.telegram.inject(telegram_error(400, "Bad Request: message is not modified"))
+        self.assertEqual(self.call("telegram.edit", id=7, text="<b>a</b>", markup=True), {"id": 7})
+        self.assert_has(self.telegram.arguments, message_id=7, text="<b>a</b>", parse_mode="HTML")
+        self.assertEqual(self.call("telegram.edit", id=7, text="b"), {"id": 7})
+        self.telegram.inject(telegram_error(400, "Bad Request: message to edit not found"))
+        self.fails("not found", "telegram.edit", id=8, text="a")
+
+        self.telegram.inject(HANG_UP)
+        self.fails("/lost", "telegram.delete", id=6)
+        self.assertEqual(self.call("telegram.delete", id=7), {"id": 7})
+        self.assertEqual(self.telegram.arguments, {"chat_id": CHAT, "message_id": 7})
+
+    def test_updates_continue_at_their_cursor(self):
+        self.common = {}
+        self.assertEqual(self.call("telegram.updates", "[.items[].update_id, .cursor]"), [4, 5, 6])
+        self.assertEqual(self.call("telegram.updates", cursor=6), {"items": [], "cursor": 6})
+
+        self.call("telegram.answer", id="q", text="Done", alert=True)
+        self.assertEqual(self.telegram.arguments, {"callback_query_id": "q", "text": "Done", "show_alert": True})

@@ -98,3 +98,67 @@ class DriveTest(ConnectorCase):
 
         self.drive.add("Ada's.bin")
         self.fails("several files", "google.drive.upload", overwrite=True)
+
+    def test_search_follows_pages_and_omits_the_trash(self):
+        files = ["shared", *(self.drive.add(name) for name in "abc")]
+        result = self.call("google.drive.search", query="starred or name = 'a'")
+        self.assertEqual(pluck(result["entries"], "id"), files)
+        self.assert_has(
+            self.drive.requests[0].query, q="(starred or name = 'a') and trashed = false", corpora="allDrives"
+        )
+
+        self.assert_has(
+            self.call("google.drive.search", query="starred", trashed=True, sharedDrives=False, limit=1), more=True
+        )
+        self.assert_has(self.drive.requests[-1].query, q="(starred)", corpora="user")
+
+        self.call("google.drive.search", query="fullText contains 'a'")
+        self.assertNotIn("orderBy", self.drive.requests[-1].query)
+
+    def test_file_is_described(self):
+        result = self.call("google.drive.info", file=self.drive.add("a", b"abc", starred=True))
+        self.assert_has(result, name="a", type="file", size=3, parents=["shared"], starred=True, trashed=False)
+        self.fails("notFound", "google.drive.info", file="missing")
+
+    def test_folder_and_copy_are_made_once(self):
+        file = self.drive.add("a", b"abc")
+        folder = self.call("google.drive.makeFolder", name="2025", folder="shared")
+        self.assert_has(folder, name="2025", type="folder", parents=["shared"])
+        self.assert_has(self.call("google.drive.copy", file=file, folder=folder["id"]), size=3, parents=[folder["id"]])
+        self.assert_has(self.call("google.drive.copy", file=file, name="b"), name="b", parents=["shared"])
+        self.fails("`folder` is null", "google.drive.copy", file=file, folder=None)
+
+        for operation, arguments in [("copy", {"file": file}), ("makeFolder", {"name": "a", "folder": "shared"})]:
+            self.drive.inject(HANG_UP, at="POST")
+            self.fails("/lost", f"google.drive.{operation}", **arguments)
+
+    def test_move_is_repeated_after_an_outage(self):
+        file = self.drive.add("a")
+        folder = self.drive.add("done", mimeType=FOLDER)
+        self.drive.inject(HANG_UP, at="PATCH")
+        self.assert_has(self.call("google.drive.move", file=file, folder=folder), name="a", parents=[folder])
+        self.assert_has(self.call("google.drive.move", file=file, name="b"), name="b", parents=[folder])
+        self.fails("not a folder", "google.drive.move", file=folder, folder=file)
+        self.fails("`folder`, `name` or both", "google.drive.move", file=file)
+
+    def test_deletion_uses_the_trash_unless_it_is_permanent(self):
+        file = self.drive.add("a")
+        self.assertEqual(self.call("google.drive.delete", file=file), {"id": file})
+        self.assertTrue(self.drive.files[file]["trashed"])
+        self.drive.inject(HANG_UP, at="DELETE")
+        self.call("google.drive.delete", file=file, permanent=True)
+        self.fails("notFound", "google.drive.delete", file=file, permanent=True)
+
+    def test_permissions_are_given_listed_and_removed(self):
+        self.common = {"file": self.drive.add("a")}
+        self.fails("give `to`", "google.drive.share", to=None)
+        result = self.call("google.drive.share", to="ada@example.com", role="writer", text="Look")
+        self.assert_has(result, id="p0", type="user", address="ada@example.com", url=f"{self.drive.url}/view")
+        self.assert_has(self.drive.requests[-1].query, sendNotificationEmail="true", emailMessage="Look")
+        self.assert_has(self.call("google.drive.share", type="domain", to="example.com"), domain="example.com")
+        self.assert_has(self.call("google.drive.share", type="anyone"), role="reader")
+        self.assert_has(self.call("google.drive.permissions"), count=3)
+
+        self.fails("notFound", "google.drive.unshare", permission="p9")
+        self.call("google.drive.unshare", permission="p1")
+        self.assertEqual(pluck(self.call("google.drive.permissions")["permissions"], "type"), ["user", "anyone"])

@@ -121,7 +121,8 @@ class GmailTest(ConnectorCase):
             html="<p>ä</p>",
             attachments=[self.file(name, content) for name, content in files.items()],
         )
-        self.assertEqual(result, {"id": "sent1", "recipients": ["jo@example.com", "a@example.com", "b@example.com"]})
+        recipients = ["jo@example.com", "a@example.com", "b@example.com"]
+        self.assertEqual(result, {"id": "sent1", "threadId": "thread1", "recipients": recipients})
 
         [message] = self.gmail.sent
         self.assertEqual([to.display_name for to in message["To"].addresses], ["Müller, Jörg Ünal", 'A "B"'])
@@ -150,3 +151,29 @@ class GmailTest(ConnectorCase):
         self.gmail.inject(HANG_UP)
         self.fails("/lost", "google.gmail.send", to="a@example.com", text="a")
         self.assertEqual(len(self.gmail.sent), 1)
+
+    def test_labels_change_by_name_or_id(self):
+        self.assertEqual(pluck(self.call("google.gmail.labels")["labels"], "id"), ["INBOX", "UNREAD", "Label_1"])
+        self.gmail.inject(HANG_UP, at="POST")
+        result = self.call("google.gmail.label", id=["a", "b"], add=["paid / 2025"], remove=["UNREAD"])
+        self.assertEqual(result["messages"], [{"id": name, "labels": ["INBOX", "Label_1"]} for name in "ab"])
+        self.call("google.gmail.label", id="a", remove=["Label_1"])
+
+        self.fails("no label `Payed`", "google.gmail.label", id="a", add=["Payed"], remove=["INBOX"])
+        self.assertEqual(self.gmail.labels["a"], ["INBOX"])
+
+    def test_deleted_message_is_in_the_trash(self):
+        self.gmail.inject(HANG_UP)
+        self.assertEqual(self.call("google.gmail.delete", id="a"), {"id": "a"})
+        self.assertEqual(self.gmail.labels, {"a": ["TRASH"]})
+
+    def test_one_attachment_is_saved_by_its_id(self):
+        message = self.gmail.inbox["a"] = letter()
+        message["Date"] = "Mon, 31 Mar 2025 10:00:00 +0200"
+        message.add_attachment(BINARY, "application", "pdf", filename="a.pdf")
+        read = self.call("google.gmail.read", id="a")
+        self.assert_has(read, threadId="t-a", snippet="Start", labels=["INBOX", "UNREAD"])
+        self.assert_has(read["headers"], date=message["Date"], to=message["To"])
+
+        result = self.call("google.gmail.download", id="a", attachment=read["attachments"][0]["id"], to="in/b.pdf")
+        self.assert_saved(result, "in/b.pdf")

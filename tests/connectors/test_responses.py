@@ -86,7 +86,6 @@ class OwnTest(ConnectorCase):
             self.call("crm.download", to=self.file("export"))
             self.assertEqual("may be an error message" in self.stderr, warns)
 
-    def test_rounded_integer_gets_a_warning(self) -> None:
+    def test_rounded_integer_is_not_passed_on(self) -> None:
         self.server.inject(Reply({"id": 12345678901234567890123}))
-        self.call("crm.read")
-        self.assertIn("was rounded", self.stderr)
+        self.fails("beyond 64 bits", "crm.read")

@@ -57,11 +57,11 @@ class SheetsTest(ConnectorCase):
             self.sheets.inject(reply, at="POST")
             self.assertIn("/lost", self.fails("not from Google", "google.sheets.append", rows=[{"id": 1}])["type"])
 
-    def test_kept_formula_causes_a_warning(self) -> None:
-        self.sheets.grid = [["id", "a", "b", "c"], [1, Formula("=B9", 5), "=text", Formula("=B8", "")]]
-        result = self.call("google.sheets.update", key="id", rows=[{"id": 1, "a": 5, "b": "=text", "c": None}])
-        self.assertIn('["a","c"] keep their formulas', result["warnings"][0])
-        self.assertNotIn("warnings", self.call("google.sheets.upsert", key="id", rows=[{"id": 1, "b": "=text"}]))
+    def test_formula_that_gives_the_value_stays(self) -> None:
+        self.sheets.grid = [["id", "a", "b"], [1, Formula("=C2", 5), 5]]
+        result = self.call("google.sheets.update", key="id", rows=[{"id": 1, "a": 5, "b": 6}])
+        self.assertEqual(result, {"sheet": TITLE, "count": 1})
+        self.assertEqual(self.sheets.grid[1], [1, Formula("=C2", 5), 6])
 
     def test_numeric_header_has_its_displayed_name(self) -> None:
         self.sheets.grid = [["id", 0.19], [1, 2]]

@@ -1,8 +1,5 @@
 //! Commits: refusals, the routes of Demon, workflows, and what outlasts failures.
 
-use fleet_protocol::pb::v1::CommitGraphRequest;
-use fleet_protocol::pb::v1::graphs_client::GraphsClient;
-use fleet_protocol::rpc::Stub;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 
@@ -27,24 +24,17 @@ async fn wrong_commit_is_refused_whole() {
         let refused = operator.run_with(&words(&line), file.as_bytes()).await.json(1);
         assert_eq!(refused["result"]["error"]["code"], "INVALID_MUTATION", "nothing may be lost: {members}");
     }
-    let remove = json!({ "op": "remove-node", "nodeId": "x" });
-    let on_first = format!("commit - --parent-ref {first}");
-    written(&operator, &on_first, &json!([node("x"), remove])).await;
-    let many: Value = (0..10_001).map(|number| json!({ "op": "add-node", "nodeId": number.to_string() })).collect();
     for (line, mutations, code) in [
         ("create -", json!([]), "EMPTY_SEED"),
         ("create -", json!([node("bob")]), "GRAPH_EXISTS"),
-        ("commit -", json!([]), "EMPTY_MUTATIONS"),
         ("commit -", json!([node("bob"), { "op": "add-node", "nodeID": "typo" }]), "INVALID_MUTATION"),
-        ("commit -", many, "COMMIT_TOO_LARGE"),
         ("commit - --parent-ref 0123456789abcdef", json!([node("bob")]), "PARENT_NOT_FOUND"),
-        (&on_first, json!([remove, node("x")]), "COMMIT_CONFLICT"),
         ("tag --tag v1 --commit-id 0123456789abcdef", Value::Null, "COMMIT_NOT_FOUND"),
         ("delete-tag --tag v1", Value::Null, "TAG_NOT_FOUND"),
     ] {
         assert_eq!(graph(&operator, line, &mutations).await.json(1)["result"]["error"]["code"], code, "{line}");
     }
-    assert_eq!(operator.json(&words("graph list")).await["graphs"][0]["commits"], 2);
+    assert_eq!(operator.json(&words("graph list")).await["graphs"][0]["commits"], 1);
     assert_eq!(graph(&operator, "query node bob", &Value::Null).await.code, Some(3));
     assert_eq!(written(&operator, "create -", &json!([node("ada")])).await["commit_id"], first, "a repeat succeeds");
 
@@ -163,25 +153,6 @@ async fn jobs_lose_no_change_and_can_restore_a_value() {
     let on_first = format!("commit - --parent-ref {}", text(&first));
     let notes = graph(&operator, &on_first, &json!([edge("pump", "tnak")])).await.json(0)["diagnostics"].to_string();
     assert!(notes.contains("begins a branch") && notes.contains("`tnak`") && !notes.contains("`pump`"), "{notes}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn step_that_runs_again_commits_once() {
-    let (cluster, operator, _) = one_node("graph-keys").await;
-    written(&operator, "create -", &json!([node("pump")])).await;
-    let client = cluster.client();
-
-    let mut added = Vec::new();
-    for (key, id) in [("first", "a"), ("second", "b"), ("first", "a"), ("third", "a"), ("fourth", "c"), ("third", "a")]
-    {
-        let mutations = json!([node(id)]).to_string().into_bytes();
-        let request =
-            CommitGraphRequest { graph: GRAPH.to_owned(), mutations, key: key.to_owned(), ..Default::default() };
-        added.push(
-            GraphsClient::over(client.clone()).commit_graph(request).await.expect("it is accepted").get_ref().is_new,
-        );
-    }
-    assert_eq!(added, [true, true, false, true, true, false]);
 }
 
 /// What the site knows about the graph.

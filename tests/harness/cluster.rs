@@ -118,8 +118,8 @@ impl Cluster {
         let client = self.client_of(&[index]);
         until("a node without a copy", START_BOUND, || async {
             let nodes = client.list_nodes(v1::ListNodesRequest {}).await.map_err(|error| error.to_string())?.nodes;
-            let is_briefed = nodes.iter().any(|node| node.leader) && nodes.iter().any(|node| node.without_copy);
-            if is_briefed { Ok(()) } else { Err(format!("{nodes:?}")) }
+            let is_synced = nodes.iter().any(|node| node.leader) && nodes.iter().any(|node| node.without_copy);
+            if is_synced { Ok(()) } else { Err(format!("{nodes:?}")) }
         })
         .await;
         index

@@ -5,7 +5,7 @@ use std::future::poll_fn;
 use std::task::{Context, Poll};
 
 use fleet_core::Error;
-use fleet_operations::folders::{Application, Plan};
+use fleet_operations::workflows::folders::{Application, Plan};
 use fleet_operations::{Calls, Transport};
 use fleet_protocol::methods::Method;
 use fleet_protocol::tls::{ALPN_CLIENT, ClientTls, Trust};

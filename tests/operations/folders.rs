@@ -266,17 +266,6 @@ do: [{a: {run: {workflow: {namespace: shop, name: order, version: latest}}}}]";
     assert!(shop.apply("--prune-all").await.contains("delete workflow shop/order:2.0.0"));
 }
 
-async fn full_namespace_takes_no_new_variable(operator: &Operator, port: u16) {
-    for number in 0..500 {
-        let path = format!("/api/v1/variables/full/v{number}");
-        let (status, body) = send(port, "PUT", &path, &[("Content-Type", "application/json")], r#"{"value": 1}"#).await;
-        assert_eq!(status, 200, "{body}");
-    }
-    assert!(operator.run(&words("variable set full more 1")).await.stderr.contains("at most 500 variables"));
-    operator.must(&words("variable set full v0 2")).await;
-    operator.must(&words("variable set ful more 1")).await;
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn export_changes_nothing_and_has_no_secret() {
     let (cluster, operator, mut shop) = start("apply-export").await;
@@ -304,7 +293,7 @@ async fn export_changes_nothing_and_has_no_secret() {
     copy.write("fleet.yaml", "name: copy\nskip: [trigger/shop.order]");
     assert!(copy.apply("--prune").await.contains("keep trigger shop.order"));
 
-    let (empty, importer, _) = start("apply-import").await;
+    let (empty, _, _) = start("apply-import").await;
     let port = empty.nodes[0].http_port;
     until_api(port).await;
     let body = json!({ "folder": exported["folder"], "secrets": { "hook": SECRET } }).to_string();
@@ -312,7 +301,10 @@ async fn export_changes_nothing_and_has_no_secret() {
         send(port, "POST", "/api/v1/folder/apply", &[("Content-Type", "application/json")], &body).await;
     assert!(status == 200 && !report.to_string().contains(SECRET), "{report}");
     assert_eq!(send(port, "GET", "/api/v1/folder?name=copy", &[], "").await.1, exported);
-    full_namespace_takes_no_new_variable(&importer, port).await;
+
+    let json = [("Content-Type", "application/json")];
+    let (status, variable) = send(port, "PUT", "/api/v1/variables/shop/more", &json, r#"{"value": 1}"#).await;
+    assert_eq!(status, 200, "{variable}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

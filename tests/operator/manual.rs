@@ -123,6 +123,11 @@ async fn guide_to_authoring_works_as_printed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn page_on_lists_works_as_printed() {
+    follow("manual-lists", "docs/guides/lists.md").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn page_on_data_flow_works_as_printed() {
     follow("manual-data", "docs/guides/data-flow.md").await;
 }

@@ -147,6 +147,8 @@ def type_name(schema):
 def members(schema, indentation=""):
     """A line for each member of an object, and below it those of its own members."""
     for name, member in schema.get("properties", {}).items():
+        if member.get("deprecated"):
+            continue
         facts = [type_name(member), "required" if name in schema.get("required", []) else ""]
         facts = ", ".join(filter(None, facts))
         description = f": {sentence(member['description'])}" if "description" in member else ""

@@ -54,7 +54,7 @@ def generate(chance: random.Random, number: int, path: Path) -> dict[str, object
         for _ in range({"declared separator": 1, "title": 2}.get(habit, 0)):
             file.readline()
         read = [row for row in csv.DictReader(file, delimiter=separator) if any(row.values())]
-    causes = ["title"] if habit == "title" else []
+    causes = []
     if encoding == "cp1252" and not content.isascii():
         causes.append("ncoding")
     return {"path": str(path), "rows": read, "causes": causes, "encoding": encoding, "content": content}

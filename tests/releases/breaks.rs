@@ -8,6 +8,9 @@ use std::path::Path;
 
 use super::contract::Names;
 
+/// The entry that announces for all tools at once that their arguments refuse `null`.
+const NULL_ARGUMENTS: &str = "ARGUMENT: null";
+
 /// The lines of `recorded` that are neither among the `current` names nor announced.
 pub(super) fn unannounced<'a>(recorded: &'a str, current: &Names) -> Vec<&'a str> {
     let mut missing: Vec<&str> = recorded.lines().filter(|name| !current.contains(*name)).collect();
@@ -16,6 +19,9 @@ pub(super) fn unannounced<'a>(recorded: &'a str, current: &Names) -> Vec<&'a str
         let changelog = std::fs::read_to_string(file).unwrap_or_else(|error| panic!("{error}; missing: {missing:#?}"));
         let breaks = announced(&changelog, current);
         missing.retain(|name| !is_excused(name, &breaks));
+        if breaks.iter().any(|entry| entry == NULL_ARGUMENTS) {
+            missing.retain(|name| !(name.starts_with("tool ") && name.trim_end_matches('"').ends_with("null")));
+        }
     }
     missing
 }

@@ -3,9 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use fleet_model::jobs::tables::{JOB_SPECS, JOBS, JOURNAL};
+use fleet_model::queues::tables::QUEUES;
 use fleet_protocol::pb::v1;
 use fleet_replication::autopilot::COPIES;
-use fleet_store::state::tables::{JOB_SPECS, JOBS, JOURNAL, QUEUES};
 use fleet_store::{Record, SCHEMA_VERSION, StateKey, StateRead, StateReader, StateTable, Store, codec};
 
 use crate::harness::cluster::{Cluster, START_BOUND, voter_count};

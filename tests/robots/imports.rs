@@ -80,10 +80,10 @@ async fn deployed_and_converted_files_are_the_same_workflow() {
 
     let nodes = serde_json::Map::from_iter([
         node("ask", "AIAgentNode", json!({})),
-        node("chat", "TelegramSendPhotoNode", json!({})),
+        node("chat", "TelegramSendMediaGroupNode", json!({})),
     ]);
     let file = json!({"metadata": {"name": "Desktop"}, "nodes": nodes, "connections": []}).to_string();
     let refused = operator.run_with(&["submit", "-"], file.as_bytes()).await;
-    let names_both = |line: &str| line.contains("AIAgentNode") && line.contains("TelegramSendPhotoNode");
+    let names_both = |line: &str| line.contains("AIAgentNode") && line.contains("TelegramSendMediaGroupNode");
     assert!(refused.code != Some(0) && refused.stderr.lines().any(names_both), "{refused:?}");
 }

@@ -1,11 +1,14 @@
 //! Applies committed entries to a real store through the production state machine, and reports the effects.
 
 use fleet_core::{Digest, GroupId, NodeId, Timestamp};
-use fleet_replication::command::{Action, Command, Moving};
-use fleet_replication::fsm::{self, EntryPosition, Event};
-use fleet_store::record::{Job, Verdict};
-use fleet_store::state::tables::{ARRIVALS, JOBS};
-use fleet_store::state::{jobs, moves};
+use fleet_model::command::{Action, Command};
+use fleet_model::fsm::{EntryPosition, Event};
+use fleet_model::jobs::record::Job;
+use fleet_model::jobs::tables::JOBS;
+use fleet_model::moves::command::Moving;
+use fleet_model::moves::record::Verdict;
+use fleet_model::moves::tables::ARRIVALS;
+use fleet_model::{fsm, jobs, moves};
 use fleet_store::{Error, StateTransaction, Store};
 
 use crate::bugs::PlantedBug;

@@ -4,20 +4,23 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 use fleet_core::{JobId, Timestamp};
+use fleet_model::approvals::command::ApprovalCommand;
+use fleet_model::approvals::record::{Approval, ApprovalRequest, EscalationLevel};
+use fleet_model::approvals::tables::APPROVALS;
+use fleet_model::command::Action;
+use fleet_model::jobs::children::{ChildState, awaited};
+use fleet_model::jobs::record::{Ending, JournalMark, JournalRecord};
+use fleet_model::{approvals, jobs};
 use fleet_node::decisions::session::HeldJob;
 use fleet_node::execution::{EffectStart, ExecutionState};
-use fleet_replication::command::{Action, ApprovalCommand};
-use fleet_store::record::{Approval, ApprovalRequest, Content, Ending, EscalationLevel, JournalMark, JournalRecord};
-use fleet_store::state::children::{ChildState, awaited};
-use fleet_store::state::tables::APPROVALS;
-use fleet_store::state::{approvals, jobs};
-use fleet_store::{Error, StateReader, StateTransaction};
+use fleet_store::{Content, Error, StateReader, StateTransaction};
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::{Event, Outcome};
 
 use crate::judge::{Law, Violation, broken};
 use crate::message::Situation;
-use crate::world::{self, World};
+use crate::world;
+use crate::world::World;
 
 /// Number of people who decide an approval.
 const PEOPLE: usize = 3;

@@ -14,8 +14,7 @@ use std::collections::BTreeSet;
 
 use fleet_core::{Error, NodeId, SiteName};
 use fleet_sim::{Clocks, Disk, EventLog, EventQueue, Network, NetworkConditions, Random};
-use fleet_store::CatalogChange;
-use fleet_store::record::{CatalogKey, Payload};
+use fleet_store::{CatalogChange, CatalogKey, Payload};
 use tokio::runtime::{Builder, Runtime};
 
 use self::copy::{Copy, Drive, Flaw, Kept, signature};
@@ -45,7 +44,7 @@ enum Event {
     Ask { to: NodeId, from: NodeId, call: u64, question: Payload },
     Answer { to: NodeId, from: NodeId, call: u64, answer: Payload },
     Patience { machine: usize, call: u64 },
-    Wish,
+    Operation,
     Fault,
     Flap,
 }
@@ -131,7 +130,7 @@ impl CatalogWorld {
             let count = 1 + world.random.below(4);
             world.found(site, count);
         }
-        world.event_queue.schedule(3_000_000, Event::Wish);
+        world.event_queue.schedule(3_000_000, Event::Operation);
         world.event_queue.schedule(10_000_000, Event::Fault);
         world
     }
@@ -226,7 +225,7 @@ impl CatalogWorld {
                 }
                 Ok(())
             }
-            Event::Wish => self.wish(),
+            Event::Operation => self.start_operation(),
             Event::Fault => self.fault(),
             Event::Flap => {
                 self.flap();
@@ -287,14 +286,14 @@ impl CatalogWorld {
         let result = self.runtime.block_on(work(copy));
         let (node, drive) = (there.node, there.drive.clone());
         // The others no longer accept entries from a removed node, so its writes may be lost.
-        let is_wish = is_own && result.is_ok() && !there.is_removed;
+        let is_operation = is_own && result.is_ok() && !there.is_removed;
         for change in drive.take_fresh() {
             let put = change.put.iter().map(|(key, entry)| format!("{key:?} {:?}", entry.stamp));
             let put: Vec<String> = put.collect();
             self.say(&format!("{node} writes {put:?}, removes {:?}", change.remove));
             self.judge.changed(node, &before, &change, is_own)?;
             before.apply(&change);
-            if is_wish {
+            if is_operation {
                 self.judge.told(node, &change);
             }
         }

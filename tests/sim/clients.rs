@@ -6,12 +6,14 @@ use std::ops::Range;
 
 use fleet_core::invariant::Invariant;
 use fleet_core::{JobId, NodeId, Timestamp};
-use fleet_replication::command::{Action, Moving, Outcome};
+use fleet_model::command::{Action, Outcome};
+use fleet_model::jobs::record::{CommandId, StopCause};
+use fleet_model::moves::command::Moving;
+use fleet_model::moves::record::PeerSite;
 use fleet_sim::Random;
-use fleet_store::record::{CommandId, PeerSite, StopCause};
 
 use crate::judge::{Law, Violation, broken};
-use crate::message::{Told, Wish};
+use crate::message::{Operation, Told};
 use crate::world::Site;
 use crate::{retries, workflows};
 
@@ -21,7 +23,7 @@ const TRIES_MAX: u32 = 12;
 /// An open request.
 #[derive(Clone, Debug)]
 pub(crate) struct Request {
-    pub(crate) wish: Wish,
+    pub(crate) operation: Operation,
     /// The site that receives it.
     pub(crate) site: usize,
     /// The machine that receives it next.
@@ -63,8 +65,11 @@ pub(crate) struct Clients {
     pub(crate) only_submits: bool,
 }
 
-fn is_submit(wish: &Wish) -> bool {
-    matches!(wish, Wish::Change(_, Action::Submit(_) | Action::Queue(_) | Action::Moving(Moving::SubmitTo { .. })))
+fn is_submit(operation: &Operation) -> bool {
+    matches!(
+        operation,
+        Operation::Change(_, Action::Submit(_) | Action::Queue(_) | Action::Moving(Moving::SubmitTo { .. }))
+    )
 }
 
 impl Clients {
@@ -74,7 +79,7 @@ impl Clients {
     }
 
     /// Creates a random request and returns its number.
-    pub(crate) fn wish(&mut self, random: &mut Random, nodes: &[(usize, NodeId)]) -> Option<u64> {
+    pub(crate) fn start_operation(&mut self, random: &mut Random, nodes: &[(usize, NodeId)]) -> Option<u64> {
         if self.only_submits {
             return self.submit(random);
         }
@@ -92,7 +97,7 @@ impl Clients {
             79..94 => {
                 let job = pick(random, self.accepted.iter())?;
                 let site = self.wanted.get(&job)?.site;
-                Some(self.begin(random, site, Wish::Read(job)))
+                Some(self.begin(random, site, Operation::Read(job)))
             }
             94..97 => {
                 let (site, node) = *random.pick(nodes)?;
@@ -105,18 +110,18 @@ impl Clients {
         }
     }
 
-    /// Starts `wish` at any machine of `site` and returns its number.
-    fn begin(&mut self, random: &mut Random, site: usize, wish: Wish) -> u64 {
+    /// Starts `operation` at any machine of `site` and returns its number.
+    fn begin(&mut self, random: &mut Random, site: usize, operation: Operation) -> u64 {
         self.numbers += 1;
         let machine = any(random, &self.sites[site].1);
-        self.requests.insert(self.numbers, Request { wish, site, machine, tries: 0 });
+        self.requests.insert(self.numbers, Request { operation, site, machine, tries: 0 });
         self.numbers
     }
 
     /// Starts a change at any machine of `site` and returns its number.
     pub(crate) fn begin_change(&mut self, random: &mut Random, site: usize, action: Action) -> u64 {
         let id = CommandId(u128::from(random.bits()) << 64 | u128::from(random.bits()));
-        self.begin(random, site, Wish::Change(id, action))
+        self.begin(random, site, Operation::Change(id, action))
     }
 
     /// Submits a new job, or repeats an earlier submit with the same key and sometimes with other content.
@@ -201,7 +206,7 @@ impl Clients {
         self.requests.retain(|_, request| {
             let is_pause = |action: &Action| matches!(action, Action::Stop { cause: StopCause::Pause, .. });
             let stops = |action: &Action| is_pause(action) || matches!(action, Action::DrainNode { .. });
-            !matches!(&request.wish, Wish::Change(_, action) if stops(action))
+            !matches!(&request.operation, Operation::Change(_, action) if stops(action))
         });
     }
 
@@ -215,7 +220,8 @@ impl Clients {
     pub(crate) fn try_again(&mut self, random: &mut Random, number: u64) -> Option<Request> {
         let request = self.requests.get_mut(&number)?;
         request.tries += 1;
-        let must_arrive = is_submit(&request.wish) || matches!(request.wish, Wish::Change(_, Action::Approval(_)));
+        let must_arrive =
+            is_submit(&request.operation) || matches!(request.operation, Operation::Change(_, Action::Approval(_)));
         if request.tries > TRIES_MAX && !must_arrive {
             self.requests.remove(&number);
             return None;
@@ -246,8 +252,8 @@ impl Clients {
             Told::NotHere(None) | Told::Unknown => Ok(None),
             Told::Found(is_found) => {
                 let request = self.requests.remove(&number);
-                match request.map(|request| request.wish) {
-                    Some(Wish::Read(job)) if !is_found => broken(
+                match request.map(|request| request.operation) {
+                    Some(Operation::Read(job)) if !is_found => broken(
                         Law::Promise(Invariant::DurableAccept),
                         format!("job {job} was accepted, but a leader does not know it"),
                     ),
@@ -268,7 +274,7 @@ impl Clients {
 
     /// Number of submits without a response.
     pub(crate) fn open_submits(&self) -> usize {
-        self.requests.values().filter(|request| is_submit(&request.wish)).count()
+        self.requests.values().filter(|request| is_submit(&request.operation)).count()
     }
 }
 

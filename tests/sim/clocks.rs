@@ -13,19 +13,22 @@ use std::time::Duration;
 
 use fleet_core::site_clock::Reading;
 use fleet_core::{BootInstant, FleetId, GroupId, NodeId, SiteName, Timestamp};
+use fleet_model::command::{Action, COMMAND_VERSION, Command, Outcome};
+use fleet_model::fsm;
+use fleet_model::fsm::{EntryPosition, Event};
+use fleet_model::jobs::record::CommandId;
+use fleet_model::site::record::Founding;
+use fleet_model::time::command::TimeCommand;
 use fleet_node::decisions::retention::{Retention, RetentionLimits};
-use fleet_replication::command::{Action, COMMAND_VERSION, Command, Outcome, TimeCommand};
-use fleet_replication::fsm::{self, EntryPosition, Event};
 use fleet_replication::timekeeper::{LoggedTime, PROBATION, Timekeeper, Witnesses};
 use fleet_sim::{EventLog, Random};
-use fleet_store::record::{CommandId, Founding};
 use fleet_store::{StateReader, Store};
+use judge::ClockJudge;
 
 use crate::bugs::PlantedBug;
 use crate::judge::Violation;
 use crate::message::Situation;
 use crate::node::admission;
-use judge::ClockJudge;
 
 const GROUP: GroupId = GroupId::from_bytes([5; 16]);
 const STEP: Duration = Duration::from_secs(60);

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use fleet_model::jobs::listing::{Filter, list};
+use fleet_model::jobs::record::JobState;
+use fleet_model::jobs::tables::JOBS;
+use fleet_model::queues::record::{DEFAULT_QUEUE, QueueCounters};
+use fleet_model::{jobs, moves, queues};
 use fleet_store::StateRead;
-use fleet_store::record::{DEFAULT_QUEUE, JobState, QueueCounters};
-use fleet_store::state::listing::{Filter, list};
-use fleet_store::state::tables::JOBS;
-use fleet_store::state::{jobs, moves, queues};
 
 /// The difference between the counters and the rows, if there is one.
 pub(crate) fn difference(reader: &impl StateRead) -> Result<Option<String>, fleet_store::Error> {

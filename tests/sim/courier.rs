@@ -10,19 +10,21 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use fleet_core::{BootInstant, Error, ErrorKind, GroupId, NodeId, SiteName};
-use fleet_node::decisions::routing::{self, Route};
+use fleet_model::command::{Action, Outcome};
+use fleet_model::fsm::Event;
+use fleet_model::jobs::queue::QueuePlace;
+use fleet_model::jobs::record::{CommandId, JobSpec};
+use fleet_model::moves::outgoing::Lane;
+use fleet_model::moves::record::{PeerSite, Serial};
+use fleet_node::decisions::routing;
+use fleet_node::decisions::routing::Route;
 use fleet_node::decisions::session::LeaderTerm;
 use fleet_node::ports::{Group, KnownSite, KnownSites, LeaderStatus, RobotOffer, SiteServer, SiteTopic, Sites};
 use fleet_node::{
     BatchResult, BatchSender, CourierServer, JITTER_MAX, PeerSchedule, QueueScan, QueueScanResult, find_moves,
 };
 use fleet_replication::AppliedEntry;
-use fleet_replication::command::{Action, Outcome};
-use fleet_replication::fsm::Event;
-use fleet_replication::outgoing::Lane;
-use fleet_store::record::{CommandId, Content, JobSpec, Payload, PeerSite, Serial};
-use fleet_store::state::queue::QueuePlace;
-use fleet_store::{StateReader, Store};
+use fleet_store::{Content, Payload, StateReader, Store};
 use tokio::sync::{broadcast, oneshot, watch};
 
 use crate::group::GroupPart;

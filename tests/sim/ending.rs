@@ -2,9 +2,9 @@
 
 use fleet_core::JobId;
 use fleet_core::invariant::Invariant;
-use fleet_store::StateRead;
-use fleet_store::record::{Content, Ending, Job, JobState};
-use fleet_store::state::jobs;
+use fleet_model::jobs;
+use fleet_model::jobs::record::{Ending, Job, JobState};
+use fleet_store::{Content, StateRead};
 
 use crate::judge::{Law, Violation, broken};
 use crate::node::Process;

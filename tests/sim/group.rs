@@ -10,11 +10,11 @@ mod snapshots;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use fleet_core::{BootInstant, GroupId, NodeId};
-use fleet_replication::command::{Action, Command, Outcome};
+use fleet_model::command::{Action, Command, Outcome};
+use fleet_model::jobs::record::CommandId;
 use fleet_replication::contact::{Acknowledgements, Contact, Reign};
 use fleet_replication::watchdog::{Outlook, Terms};
 use fleet_replication::{LogId, PollAnswer, VoterId};
-use fleet_store::record::CommandId;
 use fleet_store::{StateReader, Store};
 use openraft::CommittedLeaderId;
 
@@ -32,7 +32,7 @@ const ENTRY_LEASES_MAX: u32 = 4;
 #[derive(Debug)]
 pub(crate) enum Notice {
     /// An entry was applied.
-    Applied(Vec<fleet_replication::fsm::Event>),
+    Applied(Vec<fleet_model::fsm::Event>),
     /// The outcome of a proposal; `None` if it is unknown, or if this node is not the leader.
     Proposed(Reply, Option<Outcome>),
     Confirmed(Question, bool),
@@ -123,7 +123,6 @@ pub(crate) struct GroupPart {
     /// The term in which this node serves.
     pub(crate) serving: Option<u64>,
     is_followed: bool,
-    tried_at: Option<BootInstant>,
     terms: Terms,
     poll: Option<Poll>,
     waiting: VecDeque<(Command, Reply)>,
@@ -169,7 +168,6 @@ impl GroupPart {
             led_term: None,
             serving: None,
             is_followed: false,
-            tried_at: None,
             terms,
             poll: None,
             waiting: VecDeque::new(),

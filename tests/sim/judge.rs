@@ -6,10 +6,14 @@ use std::fmt;
 
 use fleet_core::invariant::Invariant;
 use fleet_core::{Fence, JobId, NodeId};
+use fleet_model::command::{Action, Outcome, Refusal};
+use fleet_model::fsm::Event;
+use fleet_model::jobs::command::{Next, Records, ReleaseCause};
+use fleet_model::jobs::record::{JobState, JournalRecord, StopCause};
+use fleet_model::moves::command::Moving;
+use fleet_model::moves::record::Verdict;
 use fleet_node::decisions::session::HeldJob;
-use fleet_replication::command::{Action, Moving, Next, Outcome, Records, Refusal, ReleaseCause};
-use fleet_replication::fsm::Event;
-use fleet_store::record::{Content, JobState, JournalRecord, StopCause, Verdict};
+use fleet_store::Content;
 use fleet_workflow::machine::command::EffectPath;
 use fleet_workflow::machine::event;
 

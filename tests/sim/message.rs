@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, JobId, NodeId, Timestamp};
+use fleet_model::command::{Action, Outcome};
+use fleet_model::fsm::Event;
+use fleet_model::jobs::record::{CommandId, JournalRecord};
 use fleet_node::decisions::session::{HeartbeatResponse, HeldJob};
 use fleet_node::robot_stream::{Heartbeat, WorkCommand, WorkReport};
 use fleet_replication::PollAnswer;
-use fleet_replication::command::{Action, Outcome};
-use fleet_replication::fsm::Event;
 use fleet_sim::{Disk, Random};
-use fleet_store::record::{CommandId, JournalRecord};
 use fleet_workflow::machine::command::EffectPath;
 
 use crate::bugs::PlantedBug;
@@ -35,7 +35,7 @@ pub(crate) enum Said {
 
 /// A client's request.
 #[derive(Clone, Debug)]
-pub(crate) enum Wish {
+pub(crate) enum Operation {
     /// A change; all repeats have the same command id.
     Change(CommandId, Action),
     /// A read of whether this job exists.
@@ -54,7 +54,7 @@ pub(crate) enum Told {
 }
 
 /// A letter between couriers.
-pub(crate) type Letter = fleet_store::record::Payload;
+pub(crate) type Letter = fleet_store::Payload;
 
 /// A message to a node or a client.
 #[derive(Clone, Debug)]
@@ -73,7 +73,7 @@ pub(crate) enum Message {
         said: Said,
     },
     /// From the leader to a node without a copy.
-    Briefing {
+    ExcerptSync {
         leader: NodeId,
         term: u64,
         store: fleet_store::Store,
@@ -88,9 +88,9 @@ pub(crate) enum Message {
         machine: usize,
         replaces: NodeId,
     },
-    Wish {
+    Operation {
         number: u64,
-        wish: Wish,
+        operation: Operation,
     },
     /// A letter of another site's courier.
     Letter {

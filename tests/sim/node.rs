@@ -2,17 +2,20 @@
 //! them.
 
 use fleet_core::{BootInstant, JobId, NodeId, SiteName};
+use fleet_model::command::{Action, Outcome};
+use fleet_model::members::command::NodeAdmission;
+use fleet_model::members::record::NodeProfile;
+use fleet_model::moves::command::Moving;
+use fleet_model::{jobs, moves};
 use fleet_node::decisions::routing::Route;
-use fleet_replication::command::{Action, Moving, NodeAdmission, Outcome};
-use fleet_store::record::NodeProfile;
-use fleet_store::state::{jobs, moves};
 
 use crate::consensus::Members;
 use crate::courier::Courier;
 use crate::group::{GroupPart, Notice, Question};
-use crate::message::{Alarm, Fact, Message, Out, Situation, Step, Told, Wish};
+use crate::message::{Alarm, Fact, Message, Operation, Out, Situation, Step, Told};
 use crate::robot::{Robot, SLOTS};
-use crate::scheduler::{self, Reply, Scheduler};
+use crate::scheduler;
+use crate::scheduler::{Reply, Scheduler};
 
 /// A running process.
 pub(crate) struct Process {
@@ -21,14 +24,14 @@ pub(crate) struct Process {
     pub(crate) robot: Robot,
     courier: Option<Courier>,
     ticks: u64,
-    /// The latest term that has briefed this node, with its leader.
-    briefed: Option<(u64, NodeId)>,
+    /// The latest term that has synced this node, with its leader.
+    synced: Option<(u64, NodeId)>,
 }
 
 impl Process {
     pub(crate) fn new(step: &mut Step<'_>, group: GroupPart, robot: Robot, courier: Option<Courier>) -> Self {
         let ticks = step.random.below(2) as u64;
-        let process = Self { group, scheduler: Scheduler::new(), robot, courier, ticks, briefed: None };
+        let process = Self { group, scheduler: Scheduler::new(), robot, courier, ticks, synced: None };
         let delay_us = step.random.below(usize::try_from(tick_us(step)).unwrap_or_default()) as u64;
         step.out.push(Out::Wake { delay_us, alarm: Alarm::Tick });
         process
@@ -48,7 +51,7 @@ impl Process {
         let late_us =
             if step.random.chance(5) { step.random.below(40_000) as u64 } else { step.random.below(2_000) as u64 };
         step.out.push(Out::Wake { delay_us: tick_us(step) + late_us, alarm: Alarm::Tick });
-        if let Some((_, leader)) = self.briefed {
+        if let Some((_, leader)) = self.synced {
             return self.robot.tick(step, Some(leader));
         }
 
@@ -71,9 +74,9 @@ impl Process {
                     self.group.answered(step, from, call, said);
                 }
             }
-            Message::Briefing { leader, term, store } => {
-                if self.briefed.is_none_or(|(latest, _)| latest <= term) {
-                    self.briefed = Some((term, leader));
+            Message::ExcerptSync { leader, term, store } => {
+                if self.synced.is_none_or(|(latest, _)| latest <= term) {
+                    self.synced = Some((term, leader));
                     self.robot.store = store;
                 }
             }
@@ -82,7 +85,7 @@ impl Process {
             Message::Up(message) => self.scheduler.up(step, &mut self.group, message),
             Message::Down(message) => self.robot.down(step, *message),
             Message::Join { node, machine, replaces } => self.join(step, node, machine, replaces),
-            Message::Wish { number, wish } => self.wish(step, number, wish),
+            Message::Operation { number, operation } => self.serve_operation(step, number, operation),
             Message::Letter { from, run, call, message } => {
                 if let Some(courier) = &mut self.courier {
                     courier.asked(step, &mut self.group, (from, run, call), message);
@@ -143,13 +146,13 @@ impl Process {
         self.scheduler.proposed(step, &mut self.group, reply, outcome);
     }
 
-    fn wish(&mut self, step: &mut Step<'_>, number: u64, wish: Wish) {
+    fn serve_operation(&mut self, step: &mut Step<'_>, number: u64, operation: Operation) {
         if self.group.serving.is_none() {
             let leader = self.group.leader(step).filter(|leader| *leader != self.group.node);
             return step.out.push(Out::Tell { number, told: Told::NotHere(leader) });
         }
-        match wish {
-            Wish::Change(id, Action::Submit(submission)) => {
+        match operation {
+            Operation::Change(id, Action::Submit(submission)) => {
                 let courier = self.courier.as_ref();
                 match courier.and_then(|courier| courier.route(&self.group, &submission.spec)) {
                     Some(Route { to, because }) => {
@@ -160,8 +163,8 @@ impl Process {
                     None => self.scheduler.submit(step, &mut self.group, number, id, submission),
                 }
             }
-            Wish::Change(id, action) => self.group.propose_as(step, id, action, Reply::Client(number)),
-            Wish::Read(job) => self.group.confirm(step, Question::Read { number, job }),
+            Operation::Change(id, action) => self.group.propose_as(step, id, action, Reply::Client(number)),
+            Operation::Read(job) => self.group.confirm(step, Question::Read { number, job }),
         }
     }
 

@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 
 use fleet_core::BootInstant;
+use fleet_model::jobs::command::{Next, Records};
+use fleet_model::jobs::record::JournalRecord;
 use fleet_node::decisions::session::HeldJob;
 use fleet_node::robot_stream::WorkReport;
-use fleet_replication::command::{Next, Records};
-use fleet_store::record::JournalRecord;
 
 use crate::consensus::DiskRecord;
 use crate::message::{Fact, Out, Situation, Step};

@@ -1,10 +1,13 @@
 //! Jobs of a queue with retries. Their effects fail at random, and the judge counts their failed attempts itself.
 
 use fleet_core::JobId;
-use fleet_replication::command::{Action, QueueCommand, Submission};
-use fleet_store::record::{JobState, QueueRules, Retries, Terms, TermsUse};
-use fleet_store::state::queues;
-use fleet_store::state::tables::TERMS_USES;
+use fleet_model::command::Action;
+use fleet_model::jobs::command::Submission;
+use fleet_model::jobs::record::JobState;
+use fleet_model::queues;
+use fleet_model::queues::command::QueueCommand;
+use fleet_model::queues::record::{QueueRules, Retries, Terms, TermsUse};
+use fleet_model::queues::tables::TERMS_USES;
 use fleet_store::{Error, StateRead, StateTransaction};
 
 use crate::judge::{Judge, Law, Violation, broken};

@@ -5,25 +5,27 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use fleet_core::{BootInstant, GroupId, JobId, NodeId};
+use fleet_model::approvals::record::ApprovalRequest;
+use fleet_model::jobs::command::Records;
+use fleet_model::jobs::record::{JournalMark, StopCause};
 use fleet_node::decisions::placement::INTERPRETER_CAPABILITY;
 use fleet_node::decisions::session::{EndKind, HeartbeatResponse, HeldJob, RobotCommand, RobotSession};
+use fleet_node::execution;
 use fleet_node::execution::{
-    self, AssignedJob, EffectStart, ExecutionCommand, ExecutionState, StepProgress, UnacknowledgedBatch,
+    AssignedJob, EffectStart, ExecutionCommand, ExecutionState, StepProgress, UnacknowledgedBatch,
 };
 use fleet_node::ports::JobMachine;
 use fleet_node::robot_stream::{Assignment, Heartbeat, RobotReport, WorkCommand, WorkReport};
-use fleet_replication::command::Records;
 use fleet_store::Store;
-use fleet_store::record::{ApprovalRequest, JournalMark, StopCause};
 use fleet_workflow::machine::INTERPRETER_VERSION;
 use fleet_workflow::machine::command::EffectPath;
 use fleet_workflow::machine::event::{Event, Outcome};
 
-use crate::approvals;
 use crate::group::GroupPart;
 use crate::message::{Alarm, Fact, Message, Out, Situation, Step};
 use crate::own_journal::OwnJournals;
-use crate::workflows::{self, Interpreter};
+use crate::workflows::Interpreter;
+use crate::{approvals, workflows};
 
 /// Most jobs that a robot runs at once.
 pub(crate) const SLOTS: u32 = 3;

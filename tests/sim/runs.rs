@@ -266,7 +266,7 @@ pub(crate) fn large_site(nodes: usize) -> bool {
         let seconds = world.event_queue.now_us() as f64 / 1e6;
         let per_second =
             |machines: &[Machine]| machines.iter().map(|machine| machine.sent).sum::<u64>() as f64 / seconds;
-        let (others, copies) = world.machines.split_at(world.audience.count);
+        let (others, copies) = world.machines.split_at(world.without_copy.count);
         let seen = |situation| world.sites[0].judge.seen.get(&situation).copied().unwrap_or_default();
         eprintln!(
             "{nodes} nodes, {trouble:?}, {seconds:.0} s: {} jobs, {} leaders elected, {} jobs taken from lost robots; messages \

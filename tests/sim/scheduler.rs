@@ -1,15 +1,18 @@
 //! A node's scheduler: executes the commands of the production leadership ([`LeaderState`]).
 
 use fleet_core::{BootInstant, JobId, NodeId, SessionId};
+use fleet_model::command::{Action, Outcome};
+use fleet_model::fsm::Event;
+use fleet_model::jobs;
+use fleet_model::jobs::command;
+use fleet_model::jobs::command::Next;
+use fleet_model::jobs::record::StopCause;
+use fleet_model::time::command::PatienceCommand;
 use fleet_node::decisions::placement::PlannedAssignment;
 use fleet_node::decisions::session::{HeartbeatResponse, HeldJob, LeaderCommand, LeaderTerm, ReleaseCause};
 use fleet_node::robot_stream::{Assignment, Heartbeat, WorkCommand, WorkReport};
 use fleet_node::{LeaderState, RobotConnections, WorkOrder};
-use fleet_replication::command::{self, Action, Next, Outcome, PatienceCommand};
-use fleet_replication::fsm::Event;
-use fleet_store::record::{Content, Payload, StopCause};
-use fleet_store::state::jobs;
-use fleet_store::{StateRead, StateReader};
+use fleet_store::{Content, Payload, StateRead, StateReader};
 use tokio::sync::mpsc;
 
 use crate::bugs::PlantedBug;
@@ -222,7 +225,7 @@ impl Scheduler {
         step: &mut Step<'_>,
         group: &mut GroupPart,
         number: u64,
-        id: fleet_store::record::CommandId,
+        id: fleet_model::jobs::record::CommandId,
         submission: Box<command::Submission>,
     ) {
         let job = submission.job;
@@ -375,6 +378,6 @@ fn bytes(content: Content) -> Payload {
 
 /// The nodes in a state.
 pub(crate) fn nodes_in(reader: &impl StateRead) -> Vec<NodeId> {
-    let nodes = fleet_store::state::members::nodes(reader).expect("the state can be read");
+    let nodes = fleet_model::members::nodes(reader).expect("the state can be read");
     nodes.into_iter().map(|node| node.id).collect()
 }

@@ -4,11 +4,13 @@
 
 use fleet_core::invariant::Invariant;
 use fleet_core::{JobId, SiteName, Timestamp};
+use fleet_model::command::{Action, Outcome};
+use fleet_model::queues::record::DEFAULT_QUEUE;
+use fleet_model::schedules;
+use fleet_model::schedules::command::ScheduleCommand;
+use fleet_model::schedules::record::{CatchUp, Overlap, Schedule, SchedulePlan, Timing};
+use fleet_model::schedules::tables::SCHEDULES;
 use fleet_node::decisions::schedules::{DueTick, due_tick};
-use fleet_replication::command::{Action, Outcome, ScheduleCommand};
-use fleet_store::record::{CatchUp, DEFAULT_QUEUE, Overlap, Schedule, SchedulePlan, Timing};
-use fleet_store::state::schedules;
-use fleet_store::state::tables::SCHEDULES;
 use fleet_store::{Error, StateTransaction};
 
 use crate::group::GroupPart;

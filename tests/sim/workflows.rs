@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use fleet_core::{Digest, JobId, SiteName};
+use fleet_core::{Digest, JobId, SiteName, WorkflowName};
+use fleet_model::jobs::command::Submission;
+use fleet_model::jobs::record::{Authorship, JobSpec};
 use fleet_node::execution::EffectStart;
-use fleet_node::ports::{self, JobMachine};
-use fleet_replication::command::Submission;
+use fleet_node::ports;
+use fleet_node::ports::JobMachine;
 use fleet_sim::Random;
-use fleet_store::record::{Authorship, Content, JobSpec, WorkflowName};
+use fleet_store::Content;
 use fleet_workflow::machine::command::Command;
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::{ErrorObject, Event, Outcome};

@@ -15,9 +15,9 @@ use std::ops::Range;
 
 use fleet_core::timing::Timing;
 use fleet_core::{JobId, NodeId};
-use fleet_replication::command::Action;
+use fleet_model::command::Action;
+use fleet_model::moves::record::PeerSite;
 use fleet_sim::{Clocks, Disk, EventLog, EventQueue, Network, NetworkConditions, Random};
-use fleet_store::record::PeerSite;
 
 use crate::bugs::PlantedBug;
 use crate::clients::Clients;
@@ -73,7 +73,7 @@ pub(crate) enum Event {
         number: u64,
         told: Told,
     },
-    Wish,
+    Operation,
     /// Clients resume everything that they paused.
     Undo,
     Try {
@@ -143,7 +143,7 @@ pub(crate) struct World {
     ended_at_us: BTreeMap<NodeId, u64>,
     /// The result of a long cut, if the simulation has one.
     pub(crate) long_cut: Option<LongCut>,
-    pub(crate) audience: large_site::Audience,
+    pub(crate) without_copy: large_site::NodesWithoutCopy,
     /// The machines whose robots had the right to a job after their last step. Time alone gives no right.
     entitled: BTreeSet<usize>,
 }
@@ -173,7 +173,7 @@ impl World {
             world.event_queue.schedule(3_000_000, Event::Try { number });
         }
         world.event_queue.schedule(2_000_000, Event::Fault);
-        world.event_queue.schedule(1_000_000, Event::Wish);
+        world.event_queue.schedule(1_000_000, Event::Operation);
         world
     }
 
@@ -202,7 +202,7 @@ impl World {
             checks_blinks: false,
             ended_at_us: BTreeMap::new(),
             long_cut: None,
-            audience: large_site::Audience::default(),
+            without_copy: large_site::NodesWithoutCopy::default(),
             entitled: BTreeSet::new(),
         }
     }
@@ -252,38 +252,38 @@ impl World {
                 let (sites, machines) = (&self.sites, &self.machines);
                 let machine_of = |node: NodeId| machines.iter().position(|machine| machine.node == node);
                 if let Some(request) = self.clients.told(sites, number, &told, machine_of)? {
-                    self.send_wish(number, request);
+                    self.send_operation(number, request);
                 }
             }
-            Event::Wish => self.wish(),
-            Event::Undo => self.undo_wishes(),
-            Event::Try { number } => self.try_wish(number),
+            Event::Operation => self.start_operation(),
+            Event::Undo => self.undo_operations(),
+            Event::Try { number } => self.try_operation(number),
         }
         Ok(())
     }
 
-    fn wish(&mut self) {
+    fn start_operation(&mut self) {
         if self.is_healed {
             return;
         }
-        let Some(pause_us) = self.pause_of_wishes_us() else { return };
-        self.event_queue.schedule(pause_us, Event::Wish);
+        let Some(pause_us) = self.pause_of_operations_us() else { return };
+        self.event_queue.schedule(pause_us, Event::Operation);
         let nodes: Vec<(usize, NodeId)> = self.machines.iter().map(|machine| (machine.site, machine.node)).collect();
-        if let Some(number) = self.clients.wish(&mut self.random, &nodes) {
-            self.try_wish(number);
+        if let Some(number) = self.clients.start_operation(&mut self.random, &nodes) {
+            self.try_operation(number);
         }
     }
 
-    pub(crate) fn try_wish(&mut self, number: u64) {
+    pub(crate) fn try_operation(&mut self, number: u64) {
         let Some(request) = self.clients.try_again(&mut self.random, number) else { return };
         self.event_queue.schedule(400_000 + self.random.below(600_000) as u64, Event::Try { number });
-        self.send_wish(number, request);
+        self.send_operation(number, request);
     }
 
-    fn send_wish(&mut self, number: u64, request: crate::clients::Request) {
-        let crate::clients::Request { wish, machine, .. } = request;
+    fn send_operation(&mut self, number: u64, request: crate::clients::Request) {
+        let crate::clients::Request { operation, machine, .. } = request;
         for delay_us in self.network.delays_us(&mut self.random, self.machines.len(), machine) {
-            let message = Message::Wish { number, wish: wish.clone() };
+            let message = Message::Operation { number, operation: operation.clone() };
             self.event_queue.schedule(delay_us, Event::Deliver { machine, node: None, message });
         }
     }
@@ -307,8 +307,8 @@ impl World {
     }
 
     /// Resumes everything that clients stopped.
-    fn undo_wishes(&mut self) {
-        let nodes = self.machines[self.audience.count..]
+    fn undo_operations(&mut self) {
+        let nodes = self.machines[self.without_copy.count..]
             .iter()
             .map(|machine| (machine.site, Action::UndrainNode { node: machine.node }));
         let mut changes: Vec<(usize, Action)> = nodes.collect();
@@ -316,7 +316,7 @@ impl World {
         changes.extend(self.clients.resumes());
         for (site, action) in changes {
             let number = self.clients.begin_change(&mut self.random, site, action);
-            self.try_wish(number);
+            self.try_operation(number);
         }
     }
 

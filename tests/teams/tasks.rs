@@ -99,6 +99,7 @@ fn local() -> Vec<(Value, Guard)> {
         (json!({ "set": { "all": EVERYTHING } }), completes),
         (json!({ "switch": [{ "always": { "then": "end" } }] }), completes),
         (json!({ "wait": { "milliseconds": 1 } }), completes),
+        (json!({ "call": "list.unique", "with": { "rows": [{ "all": EVERYTHING }] } }), completes),
         (json!({ "call": "log", "with": { "message": EVERYTHING } }), completes),
         (
             json!({ "call": "approval", "with": { "title": "Pay?", "by": ["beta"] } }),
@@ -120,6 +121,7 @@ fn kinds(task: &TaskKind) -> [&'static str; 2] {
                 Call::A2a(_) => "a2a",
                 Call::Mcp(_) => "mcp",
                 Call::Approval(_) => "approval",
+                Call::List(_) => "list",
                 Call::Log(_) => "log",
                 Call::Code(_) | Call::Step(_) => "code",
                 Call::Tool(call) if call.tool == "graph" => "graph",
@@ -158,7 +160,7 @@ fn every_kind_of_task_has_a_row() {
         let parsed = fleet_workflow::parse(file.as_bytes()).unwrap_or_else(|problems| panic!("{task}: {problems:?}"));
         tried.extend(kinds(&parsed.workflow.all_tasks()[0].kind));
     }
-    let others = ["code", "tool", "function", "container", "script", "shell", "workflow"];
+    let others = ["code", "list", "tool", "function", "container", "script", "shell", "workflow"];
     assert_eq!(tried, KIND_KEYS.into_iter().chain(BUILT_IN).chain(others).collect());
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::edges::{EDGES, TECHNOLOGIES};
+use crate::edges::{EDGES, FEATURE_EDGES, TECHNOLOGIES};
 use crate::{LAYERS, crates, folder, read, report, root};
 
 /// Names under `[section]` of a manifest.
@@ -24,8 +24,9 @@ fn crates_use_only_whom_they_may() {
     let mut problems = Vec::new();
     for (name, allowed) in EDGES {
         let used = dependencies(&read(&folder(name).join("Cargo.toml")), "dependencies");
+        let features = FEATURE_EDGES.iter().find(|(feature, _)| feature == name).map_or(&[][..], |(_, used)| used);
         for ours in used.iter().filter_map(|used| used.strip_prefix("fleet-")) {
-            if ours != "os" && !allowed.contains(&ours) {
+            if ours != "os" && !allowed.contains(&ours) && !features.contains(&ours) {
                 problems.push(format!("fleet-{ours} may not be used by {name}"));
             }
         }
@@ -38,6 +39,12 @@ fn crates_use_only_whom_they_may() {
         }
     }
     report("an edge between crates that the architecture does not have", problems);
+}
+
+#[test]
+fn model_uses_no_runtime() {
+    let used = dependencies(&read(&folder("model").join("Cargo.toml")), "dependencies");
+    assert!(used.contains("fleet-store") && !used.contains("tokio"), "{used:?}");
 }
 
 /// Log filters match the beginning of a name, so the lines of such a crate would be treated as those of a special log.

@@ -3,6 +3,7 @@
 
 mod crates;
 mod edges;
+mod errors;
 mod floors;
 mod honesty;
 mod interpreters;
@@ -36,7 +37,7 @@ fn root() -> &'static Path {
 
 /// The folders in `crates`, from the lowest layer to the highest. Each holds crates, except `node`, which is one.
 const LAYERS: [&str; 12] =
-    ["base", "language", "cluster", "node", "site", "work", "tools", "services", "api", "ops", "bin", "testing"];
+    ["base", "language", "cluster", "node", "site", "work", "tools", "services", "api", "features", "bin", "testing"];
 
 /// The folders of all crates.
 fn crates() -> Vec<PathBuf> {
@@ -85,10 +86,11 @@ fn production_files() -> Vec<PathBuf> {
 }
 
 /// Whether `path` is a test module that outgrew its file: `tests.rs`, `x_tests.rs`, or anything under a folder `tests`; or
-/// belongs to the crate `fixtures`, which only tests use.
+/// belongs to a crate of fixtures, which only tests use.
 fn is_test_file(path: &Path) -> bool {
     let stem = path.file_stem().unwrap_or_default().to_string_lossy();
-    stem == "tests" || stem.ends_with("_tests") || path.iter().any(|part| part == "tests" || part == "fixtures")
+    let is_in_test_folder = path.iter().any(|part| part == "tests" || part == "fixtures" || part == "site-fixtures");
+    stem == "tests" || stem.ends_with("_tests") || is_in_test_folder
 }
 
 fn report(rule: &str, problems: Vec<String>) {

@@ -65,7 +65,7 @@ fn is_dead_path(code: &str, crates: &[PathBuf]) -> bool {
 #[test]
 fn paths_in_the_pages_about_the_code_exist() {
     let crates = crates();
-    assert!(is_dead_path("store/nothing", &crates) && !is_dead_path("store/state", &crates));
+    assert!(is_dead_path("store/nothing", &crates) && !is_dead_path("store/table", &crates));
     let mut problems = Vec::new();
     let mut pages = ["docs/internals", "benches", "tests"].map(|folder| files(&root().join(folder), "md")).concat();
     pages.push(root().join("docs/reference/compatibility.md"));

@@ -47,7 +47,7 @@ mod trust_tests;
 pub use comparison::{Comparison, ComparisonStep};
 pub use driver::{CatalogPeers, SyncPolicy, run};
 pub use freshness::{CatalogWitnesses, Freshness};
-pub use handle::{Catalog, Deployed, WorkflowRow, latest, order};
+pub use handle::{Catalog, Deployed, WorkflowRow, latest, order, versions};
 pub use held_back::HeldChange;
 pub use row::{NoSignatureVerifier, SignatureVerifier, signed_bytes};
 pub use site_sync::SiteCatalogSync;

@@ -1,7 +1,7 @@
 //! Errors of the node's actors and handle.
 
 use fleet_core::{ErrorKind, NodeId};
-use fleet_replication::command::Refusal;
+use fleet_model::command::Refusal;
 
 /// An error of this crate.
 #[derive(Debug, thiserror::Error)]

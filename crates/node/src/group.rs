@@ -3,16 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_core::limits::INLINE_BYTES_MAX;
+use fleet_core::{BootInstant, Clock, Error, ErrorKind, JobId};
+use fleet_model::command::{Action, Command, Outcome};
+use fleet_model::jobs::record::{CommandId, JobSpec};
+use fleet_replication::{AppliedEntry, Attention, Group, Solitude, Status, WholeState};
+use fleet_store::{Content, Payload, StateReader, Store};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tokio::sync::{broadcast, watch};
-
-use fleet_core::limits::INLINE_BYTES_MAX;
-use fleet_core::{BootInstant, Clock, Error, ErrorKind, JobId};
-use fleet_replication::command::{Action, Command, Outcome};
-use fleet_replication::{AppliedEntry, Attention, Group, Solitude, Status, WholeState};
-use fleet_store::record::{CommandId, Content, JobSpec, Payload};
-use fleet_store::{StateReader, Store};
 
 use crate::decisions::journal_space::DiskSpace;
 use crate::decisions::session::LeaderTerm;

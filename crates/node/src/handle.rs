@@ -11,20 +11,22 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
-use fleet_workflow::cloud_event::CloudEvent;
-use futures_util::future::BoxFuture;
-use ractor::{Actor, ActorRef, RpcReplyPort};
-use tokio::sync::{mpsc, oneshot, watch};
-use tokio::task::JoinHandle;
-use tokio::time::Instant;
-
 use fleet_core::limits::INTERPRETER_TIMEOUT;
 use fleet_core::timing::Timing;
 use fleet_core::{Clock, JobId, NodeId, SiteName, Timestamp};
-use fleet_replication::command::{Action, Outcome, QueueCommand, Submission};
-use fleet_store::record::{CommandId, JobSpec, JobState, Payload, StopCause};
-use fleet_store::state::jobs;
+use fleet_model::command::{Action, Outcome};
+use fleet_model::jobs;
+use fleet_model::jobs::command::Submission;
+use fleet_model::jobs::record::{CommandId, JobSpec, JobState, StopCause};
+use fleet_model::queues::command::QueueCommand;
+use fleet_store::Payload;
+use fleet_workflow::cloud_event::CloudEvent;
+use futures_util::future::BoxFuture;
+use ractor::{Actor, ActorRef, RpcReplyPort};
 use serde::Serialize;
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::task::JoinHandle;
+use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::Error;

@@ -9,11 +9,9 @@ mod sites;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use futures_util::future::BoxFuture;
-
 use fleet_core::{Error, JobId, NodeId, Timestamp};
 use fleet_journal::folder::FolderState;
-use fleet_store::record::ChildJob;
+use fleet_model::jobs::record::ChildJob;
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::Listener;
 use fleet_workflow::machine::command::{Command, EffectPath};
@@ -21,6 +19,7 @@ use fleet_workflow::machine::effect::{Effect, WorkflowRequest};
 use fleet_workflow::machine::event::{ErrorObject, Event};
 use fleet_workflow::machine::kept::Inherited;
 use fleet_workflow::machine::retrying::RetryFrom;
+use futures_util::future::BoxFuture;
 
 use crate::robot_stream::RobotStreams;
 

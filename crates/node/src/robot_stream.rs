@@ -5,15 +5,15 @@
 //! message is a version byte and a postcard body.
 
 use bytes::Bytes;
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
-use tokio::sync::mpsc;
-
 use fleet_core::encoding::Format;
 use fleet_core::limits::SLOTS_MAX;
 use fleet_core::{Digest, SessionId, Timestamp};
-use fleet_replication::command::Records;
-use fleet_store::record::{Payload, StopCause};
+use fleet_model::jobs::command::Records;
+use fleet_model::jobs::record::StopCause;
+use fleet_store::Payload;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use tokio::sync::mpsc;
 
 use crate::decisions::session::{HeartbeatResponse, HeldJob, LeaderTerm, LeaseHeartbeat};
 
@@ -241,8 +241,9 @@ pub fn decode<M: DeserializeOwned>(bytes: &[u8]) -> Result<M, fleet_core::Error>
 #[cfg(test)]
 mod tests {
     use fleet_core::{ErrorKind, Fence, JobId, NodeId};
-    use fleet_replication::command::Next;
-    use fleet_store::record::{Content, JournalRecord};
+    use fleet_model::jobs::command::Next;
+    use fleet_model::jobs::record::JournalRecord;
+    use fleet_store::Content;
     use fleet_workflow::machine::event::Event;
 
     use super::*;

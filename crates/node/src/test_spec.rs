@@ -1,7 +1,7 @@
 //! The specification of a job for unit tests.
 
-use fleet_core::{Digest, SiteName};
-use fleet_store::record::{Authorship, JobSpec, WorkflowName};
+use fleet_core::{Digest, SiteName, WorkflowName};
+use fleet_model::jobs::record::{Authorship, JobSpec};
 
 /// The specification of a job that any robot can run. Its definition is `{}`.
 pub(crate) fn job_spec() -> JobSpec {

@@ -4,13 +4,12 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use fleet_core::{JobId, NodeId};
+use fleet_model::fsm::Event;
+use fleet_model::jobs::record::JobState;
+use fleet_replication::AppliedEntry;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{broadcast, watch};
-
-use fleet_core::{JobId, NodeId};
-use fleet_replication::AppliedEntry;
-use fleet_replication::fsm::Event;
-use fleet_store::record::JobState;
 
 /// Watched jobs, each with a sender that counts changes.
 type Watched = HashMap<(JobId, Interest), watch::Sender<u64>>;

@@ -22,12 +22,12 @@ mod words;
 
 use std::time::Duration;
 
+use fleet_model::command::Action;
+use fleet_model::jobs::record::{CommandId, JobState};
+use fleet_model::since;
+use fleet_model::time::command::TimeCommand;
 use fleet_node::{JobAction, JobRequest};
-use fleet_replication::command::{Action, TimeCommand};
-use fleet_store::record::{CommandId, JobState};
-use fleet_store::since;
 use fleet_workflow::machine::event::Event;
-
 use support::{ENDED_JOB_RETENTION, Fleet, done, id};
 
 #[tokio::test(start_paused = true)]

@@ -26,19 +26,19 @@ do:
                   with: {url: '${ $context.url }', headless: '${ $context.headless }'}
               - name:
                   call: browser.type
-                  with: {label: Name, value: '${ $row.Name }', strict: true}
+                  with: {label: Name, value: '${ $row.Name }'}
               - email:
                   call: browser.type
-                  with: {label: Email, value: '${ $row.Email }', strict: true}
+                  with: {label: Email, value: '${ $row.Email }'}
               - country:
                   call: browser.select
-                  with: {label: Country, value: '${ $row.Country }', strict: true}
+                  with: {label: Country, value: '${ $row.Country }'}
               - save:
                   call: browser.click
-                  with: {role: button, name: Save, strict: true}
+                  with: {role: button, name: Save}
               - saved:
                   call: browser.wait
-                  with: {text: 'Saved ${ $row.Name }', strict: true}
+                  with: {text: 'Saved ${ $row.Name }'}
               - proof:
                   call: browser.screenshot
                   with: {fileName: '${ $row.Name }.png'}

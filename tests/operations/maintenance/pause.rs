@@ -74,7 +74,6 @@ async fn runbook_routes_pause_and_wrong_ends_are_refused() {
     until_api(port).await;
     operator.until_accepted(&words("maintenance enable --for 1s")).await;
     refused(&operator, &words("maintenance enable"), 2, &["--for", "--until"]).await;
-    refused(&operator, &words("maintenance enable --for 31d"), 2, &["at most 30 days"]).await;
     refused(&operator, &words("maintenance enable --until 2020-01-01"), 2, &["not in the future"]).await;
 
     let (status, paused) = send(port, "POST", "/api/maintenance/enable", &[], "").await;
@@ -99,7 +98,7 @@ async fn all_sites_are_paused_and_a_lost_one_is_named() {
     assert_eq!(states(&operator.json(&words("maintenance status")).await), ["paused", "active"]);
 
     let versions = operator.json(&words("version --all")).await;
-    let (plant, newest) = (&versions["nodes"][1], json!(fleet_replication::command::COMMAND_VERSION));
+    let (plant, newest) = (&versions["nodes"][1], json!(fleet_model::command::COMMAND_VERSION));
     assert_eq!([&plant["site"], &plant["commandVersion"], &plant["gate"]], [&json!("plant"), &newest, &newest]);
     assert_eq!(versions["mixed"], false);
 

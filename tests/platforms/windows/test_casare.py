@@ -202,12 +202,13 @@ class Elements(CasareCase):
         subprocess.run([f"{COMPILERS}windres", HERE / "orders.rc", dialogs], check=True)
         program = self.compile(HERE / "orders.c", dialogs, "-municode", "-mwindows", "-lcomctl32")
         events = self.folder / "events.log"
+        launch = {"application_path": native(program), "arguments": f'"{native(events)}"', "keep_open": False}
 
         def at(window, strategy, value, /, **config):
             return {"window": "{{" + window + ".window}}", "selector": {"strategy": strategy, "value": value}, **config}
 
         file = casare(
-            ("main", "LaunchApplication", {"application_path": native(program), "arguments": f'"{native(events)}"'}),
+            ("main", "LaunchApplication", launch),
             ("tabs", "FindElement", at("main", "control_type", "Tab")),
             ("tab", "SelectTab", {"tab_index": 1}),
             ("add", "DesktopClickElement", at("main", "name", "Add...")),

@@ -396,11 +396,11 @@ class Win32Controls(ControlTests, DesktopCase):
         self.tools.typeInControl(id=200, text=text)
         self.assertEqual(self.tools.readControl(id=200)["text"], text)
 
-    def test_partial_content_is_refused_or_has_a_warning(self):
+    def test_partial_content_is_refused(self):
         self.start_orders()
         self.tools.fails("readControl", "`api: uia`", type="statusBar")
-        self.assertIn("`checked` is unknown", json.dumps(self.tools.readControl(name="Drawn")["warnings"]))
-        self.assertNotIn("warnings", self.tools.readControl(name="Add..."))
+        self.tools.fails("readControl", "`checked` is unknown", name="Drawn")
+        self.assertEqual(self.tools.readControl(name="Add...")["text"], "Add...")
 
     def test_wait_for_a_control_ends_when_its_window_closes(self):
         self.start_orders()

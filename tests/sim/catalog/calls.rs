@@ -2,7 +2,7 @@
 
 use fleet_core::NodeId;
 use fleet_node::catalog::{Comparison, ComparisonStep};
-use fleet_store::record::{CatalogKey, Payload};
+use fleet_store::{CatalogKey, Payload};
 
 use super::{CatalogWorld, Event};
 use crate::judge::{Law, Violation, broken};

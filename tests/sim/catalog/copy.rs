@@ -9,8 +9,7 @@ use fleet_core::{BootInstant, Clock, Error, ErrorKind, NodeId, Timestamp};
 use fleet_node::catalog::{Catalog, Comparison, SignatureVerifier, signed_bytes};
 use fleet_node::ports::CatalogRows;
 use fleet_sim::{Disk, Random};
-use fleet_store::CatalogChange;
-use fleet_store::record::{CatalogContent, CatalogEntry, CatalogKey, SignedBy};
+use fleet_store::{CatalogChange, CatalogContent, CatalogEntry, CatalogKey, SignedBy};
 
 type Later<T> = std::pin::Pin<Box<dyn Future<Output = T> + Send>>;
 

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use fleet_core::invariant::Invariant;
 use fleet_core::{Digest, NodeId};
-use fleet_store::CatalogChange;
-use fleet_store::record::{CatalogContent, CatalogEntry, CatalogKey};
+use fleet_store::{CatalogChange, CatalogContent, CatalogEntry, CatalogKey};
 
 use super::copy::Kept;
 use crate::judge::{Law, Violation, broken};

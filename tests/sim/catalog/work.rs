@@ -1,7 +1,7 @@
 //! Operators' changes of the catalog: deploy, delete, import and revoke, at any node, connected or not.
 
-use fleet_core::{Error, ErrorKind};
-use fleet_store::record::{CatalogKey, WorkflowName};
+use fleet_core::{Error, ErrorKind, WorkflowName};
+use fleet_store::CatalogKey;
 
 use super::copy::{Copy, signature};
 use super::{CatalogWorld, Event};
@@ -16,17 +16,17 @@ const IMPORT_MAX: usize = 5;
 
 /// An operator's change.
 #[derive(Clone, Debug)]
-enum Wish {
+enum Operation {
     Deploy(Vec<(WorkflowName, Vec<u8>)>),
     Delete(WorkflowName),
     Revoke(CatalogKey),
 }
 
-async fn carry_out(copy: &Copy, wish: Wish) -> Result<(), Error> {
-    match wish {
-        Wish::Deploy(files) => copy.catalog.deploy(files).await.map(drop),
-        Wish::Delete(name) => copy.catalog.delete(name).await,
-        Wish::Revoke(key) => {
+async fn carry_out(copy: &Copy, operation: Operation) -> Result<(), Error> {
+    match operation {
+        Operation::Deploy(files) => copy.catalog.deploy(files).await.map(drop),
+        Operation::Delete(name) => copy.catalog.delete(name).await,
+        Operation::Revoke(key) => {
             let signed_by = signature(&key);
             copy.catalog.revoke(vec![(key, signed_by)]).await
         }
@@ -46,27 +46,27 @@ impl CatalogWorld {
         (name, text.into_bytes())
     }
 
-    fn draw_wish(&mut self, machine: usize) -> Wish {
+    fn draw_operation(&mut self, machine: usize) -> Operation {
         match self.random.below(100) {
-            0..45 => Wish::Deploy(vec![self.file()]),
+            0..45 => Operation::Deploy(vec![self.file()]),
             45..55 => {
                 let count = 2 + self.random.below(IMPORT_MAX);
-                Wish::Deploy((0..count).map(|_| self.file()).collect())
+                Operation::Deploy((0..count).map(|_| self.file()).collect())
             }
-            55..90 => Wish::Delete(self.name()),
+            55..90 => Operation::Delete(self.name()),
             _ => {
                 let site = self.sites[self.machines[machine].site].name.clone();
-                Wish::Revoke(CatalogKey::RevokedSerial(site, None, format!("{:02x}", self.random.below(SERIALS))))
+                Operation::Revoke(CatalogKey::RevokedSerial(site, None, format!("{:02x}", self.random.below(SERIALS))))
             }
         }
     }
 
     /// Makes a random change at one node.
-    pub(super) fn wish(&mut self) -> Result<(), Violation> {
+    pub(super) fn start_operation(&mut self) -> Result<(), Violation> {
         if self.is_healed {
             return Ok(());
         }
-        self.event_queue.schedule(self.random.below(4_000_000) as u64, Event::Wish);
+        self.event_queue.schedule(self.random.below(4_000_000) as u64, Event::Operation);
         let machine = self.random.below(self.machines.len());
         if self.machines[machine].is_removed {
             return Ok(());
@@ -75,17 +75,21 @@ impl CatalogWorld {
         if self.random.chance(5) && self.machines[machine].copy.is_some() {
             self.machines[machine].earlier = Some(self.machines[machine].drive.snapshot());
         }
-        let wish = self.draw_wish(machine);
-        let told = format!("{wish:?}");
-        let Some(result) = self.with(machine, true, async |copy| carry_out(copy, wish).await)? else { return Ok(()) };
+        let operation = self.draw_operation(machine);
+        let told = format!("{operation:?}");
+        let Some(result) = self.with(machine, true, async |copy| carry_out(copy, operation).await)? else {
+            return Ok(());
+        };
         let outcome = result.as_ref().map_err(|error| error.kind);
-        self.say(&format!("wish at {machine}: {} {outcome:?}", &told[..told.len().min(90)]));
+        self.say(&format!("operation at {machine}: {} {outcome:?}", &told[..told.len().min(90)]));
         match result {
             Ok(()) => self.tell(machine),
             // Refused changes may be refused, and failed writes are not acknowledged.
             Err(error) if matches!(error.kind, ErrorKind::Conflict | ErrorKind::NotFound) => Ok(()),
             Err(_) if self.machines[machine].drive.is_off() => Ok(()),
-            Err(error) => broken(Law::NothingBreaks, format!("a wish fails: {}", fleet_core::error::chain(&error))),
+            Err(error) => {
+                broken(Law::NothingBreaks, format!("an operation fails: {}", fleet_core::error::chain(&error)))
+            }
         }
     }
 }

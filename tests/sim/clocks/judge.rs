@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use fleet_core::invariant::Invariant;
 use fleet_core::{JobId, Timestamp};
-use fleet_replication::command::{Outcome, TimeCommand};
+use fleet_model::command::Outcome;
+use fleet_model::time::command::TimeCommand;
+use fleet_model::{events, jobs};
 use fleet_replication::timekeeper::{LoggedTime, PROBATION};
-use fleet_store::state::{events, jobs};
 
 use super::work::INTERVAL;
 use super::{ClockWorld, KEPT, STEP};

@@ -3,15 +3,19 @@
 use std::time::Duration;
 
 use fleet_core::{Digest, Fence, JobId, SessionId, SiteName, Timestamp};
+use fleet_model::approvals::record::{ApprovalRequest, EscalationLevel};
+use fleet_model::command::{Action, Outcome};
+use fleet_model::events::command::Publication;
+use fleet_model::jobs::command::{Next, Records, ReleaseCause, Submission};
+use fleet_model::jobs::queue;
+use fleet_model::jobs::record::{JobState, JournalMark, JournalRecord};
+use fleet_model::queues::command::QueueCommand;
+use fleet_model::queues::record::{DEFAULT_QUEUE, Resolution, ResolutionKind};
+use fleet_model::schedules::command::ScheduleCommand;
+use fleet_model::schedules::record::{CatchUp, Overlap, Schedule, SchedulePlan, Timing};
+use fleet_model::{jobs, schedules};
 use fleet_node::decisions::schedules::{DueTick, due_tick, earlier_tick};
-use fleet_replication::command::{
-    Action, Next, Outcome, Publication, QueueCommand, Records, ReleaseCause, ScheduleCommand, Submission,
-};
-use fleet_store::record::{
-    ApprovalRequest, CatchUp, Content, DEFAULT_QUEUE, EscalationLevel, JobState, JournalMark, JournalRecord, Overlap,
-    Resolution, ResolutionKind, Schedule, SchedulePlan, Timing,
-};
-use fleet_store::state::{jobs, queue, schedules};
+use fleet_store::Content;
 
 use super::judge::{JobFacts, Task};
 use super::{ClockWorld, KEPT, START};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use fleet_core::NodeId;
-use fleet_replication::command::Command;
+use fleet_model::command::Command;
 use fleet_store::StateChunk;
 
 use crate::own_journal::OwnRecord;

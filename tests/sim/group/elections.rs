@@ -21,7 +21,7 @@ impl GroupPart {
             isolated: BTreeSet::new(),
             heard: self.contact.last_heard(),
             started_at: self.contact.started_at(),
-            tried_at: self.tried_at,
+            tried_at: self.contact.tried_at(),
             term_since: self.terms.since,
             term_of_leader: self.contact.last_term().unwrap_or(self.terms.first),
             now: step.now,
@@ -54,7 +54,7 @@ impl GroupPart {
         }
         self.poll = None;
         if watchdog::should_poll(&self.outlook(step), &step.timing) {
-            self.tried_at = Some(step.now);
+            self.contact.tried(step.now);
             self.take(step, Input::Elect);
         }
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use fleet_replication::command::Command;
+use fleet_model::command::Command;
 
 use super::{COMMANDS_MAX, GroupPart, Notice, UnderWay};
 use crate::applying;

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fleet_core::{BootInstant, NodeId};
-use fleet_replication::command::{Action, Command};
+use fleet_model::command::{Action, Command};
+use fleet_model::jobs::record::CommandId;
 use fleet_replication::takeover;
-use fleet_store::record::CommandId;
 
 use super::{ENTRY_LEASES_MAX, GroupPart, Notice, OwnEntry, Round, Takeover};
 use crate::bugs::PlantedBug;

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use fleet_core::{BootInstant, NodeId};
-use fleet_replication::PollAnswer;
 use fleet_replication::contact::Reign;
+use fleet_replication::{PollAnswer, watchdog};
 
 use super::{Call, GroupPart, log_id};
 use crate::consensus::{Input, Request, Response};
@@ -53,9 +53,8 @@ impl GroupPart {
     }
 
     fn poll_answer(&self, step: &Step<'_>) -> PollAnswer {
-        let heard = self.contact.last_heard().map(|(_, at)| at);
-        let since = heard.map_or(self.contact.started_at(), |at| at.max(self.contact.started_at()));
-        let silence_ms = u64::try_from(step.now.saturating_since(since).as_millis()).unwrap_or(u64::MAX);
+        let rank_step = step.timing.rank_step(self.consensus.members.all().len());
+        let silence_ms = watchdog::reported_silence_ms(&self.contact, step.now, rank_step);
         PollAnswer { silence_ms, last_log: log_id(self.consensus.last()), leads: self.is_followed }
     }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use fleet_core::NodeId;
-use fleet_store::state::tables::ARRIVALS;
+use fleet_model::moves::tables::ARRIVALS;
 use fleet_store::{SnapshotSource, StateChunk};
 
 use super::{GroupPart, Notice};

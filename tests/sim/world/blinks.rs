@@ -30,7 +30,7 @@ impl World {
         world.clients.only_submits = true;
         world.checks_blinks = true;
         world.event_queue.schedule(8_000_000, Event::Fault);
-        world.event_queue.schedule(4_000_000, Event::Wish);
+        world.event_queue.schedule(4_000_000, Event::Operation);
         world
     }
 

@@ -1,10 +1,12 @@
 //! The initial state of the machines: a founded site with its first entries on their disks.
 
 use fleet_core::{FleetId, GroupId, NodeId, SiteName};
+use fleet_model::command::{Action, COMMAND_VERSION, Command};
+use fleet_model::jobs::record::CommandId;
+use fleet_model::moves::record::PeerSite;
+use fleet_model::site::record::Founding;
 use fleet_replication::autopilot::VOTERS_MAX;
-use fleet_replication::command::{Action, COMMAND_VERSION, Command};
 use fleet_sim::{Clocks, Disk};
-use fleet_store::record::{CommandId, Founding, PeerSite};
 
 use super::{Event, Machine, Site, World};
 use crate::consensus::{DiskRecord, Entry, Members, Payload};
@@ -45,7 +47,7 @@ impl World {
             dev: false,
         };
         let mut actions = vec![Action::Found(founding)];
-        for machine in (first..first + count).chain(0..self.audience.count) {
+        for machine in (first..first + count).chain(0..self.without_copy.count) {
             actions.push(Action::PutNode(Box::new(admission(node_id(machine, 0), machine, peer.site.clone(), None))));
         }
         actions.push(Action::Gate { version: COMMAND_VERSION });

@@ -2,12 +2,12 @@
 
 use fleet_core::JobId;
 use fleet_core::invariant::Invariant;
-use fleet_replication::fsm;
-use fleet_store::record::JobState;
-use fleet_store::state::moves;
+use fleet_model::jobs::record::JobState;
+use fleet_model::{fsm, moves};
 
 use super::{Machine, Site, World};
-use crate::judge::{self, JobFacts, Law, Violation, broken};
+use crate::judge;
+use crate::judge::{JobFacts, Law, Violation, broken};
 use crate::message::{Fact, Situation};
 
 impl World {

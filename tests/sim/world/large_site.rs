@@ -1,11 +1,11 @@
 //! One site with many nodes without a copy of the log. They have the first machines, so placement prefers their robots.
 //!
-//! Such a node learns its leader from briefings. It has no excerpt here, and reads the store of that leader instead.
+//! Such a node learns its leader from syncs. It has no excerpt here, and reads the store of that leader instead.
 
 use std::collections::BTreeMap;
 
 use fleet_core::timing::Timing;
-use fleet_replication::BRIEFED_EVERY;
+use fleet_replication::EXCERPT_SYNC_EVERY;
 use fleet_replication::autopilot::COPIES;
 use fleet_sim::{Disk, Random};
 
@@ -30,9 +30,9 @@ pub(crate) enum Trouble {
 
 /// The nodes without a copy.
 #[derive(Debug, Default)]
-pub(crate) struct Audience {
+pub(crate) struct NodesWithoutCopy {
     pub(crate) count: usize,
-    /// When the leader of each term briefs them next, microseconds.
+    /// When the leader of each term syncs them next, microseconds.
     due_at_us: BTreeMap<u64, u64>,
 }
 
@@ -46,8 +46,8 @@ impl World {
             }
         };
         let mut world = Self::empty(Random::new(seed), plan, Timing::LAN, None, interpreter);
-        world.audience.count = nodes.saturating_sub(COPIES);
-        for _ in 0..world.audience.count {
+        world.without_copy.count = nodes.saturating_sub(COPIES);
+        for _ in 0..world.without_copy.count {
             world.add_machine(0, Disk::default());
         }
         world.found(COPIES);
@@ -57,23 +57,23 @@ impl World {
         world.clients.only_submits = true;
         world.checks_blinks = trouble == Trouble::Elections;
         world.event_queue.schedule(7_000_000, Event::Fault);
-        world.event_queue.schedule(4_000_000, Event::Wish);
+        world.event_queue.schedule(4_000_000, Event::Operation);
         world
     }
 
-    /// Sends the briefings of `machine`, if it leads and they are due.
-    pub(super) fn brief_if_due(&mut self, machine: usize) {
+    /// Sends the syncs of `machine`, if it leads and they are due.
+    pub(super) fn sync_if_due(&mut self, machine: usize) {
         let Some(process) = &self.machines[machine].process else { return };
         let Some(term) = process.group.serving else { return };
-        let due_at_us = self.audience.due_at_us.entry(term).or_default();
+        let due_at_us = self.without_copy.due_at_us.entry(term).or_default();
         if self.event_queue.now_us() < *due_at_us {
             return;
         }
-        *due_at_us = self.event_queue.now_us() + BRIEFED_EVERY.as_micros() as u64;
+        *due_at_us = self.event_queue.now_us() + EXCERPT_SYNC_EVERY.as_micros() as u64;
 
-        let briefing = Message::Briefing { leader: process.group.node, term, store: process.group.store.clone() };
-        for listener in 0..self.audience.count {
-            self.send(machine, self.machines[listener].node, briefing.clone());
+        let sync = Message::ExcerptSync { leader: process.group.node, term, store: process.group.store.clone() };
+        for listener in 0..self.without_copy.count {
+            self.send(machine, self.machines[listener].node, sync.clone());
         }
     }
 }

@@ -3,8 +3,8 @@
 use fleet_core::JobId;
 use fleet_core::invariant::Invariant;
 use fleet_core::timing::Timing;
+use fleet_model::jobs::record::JobState;
 use fleet_sim::Random;
-use fleet_store::record::JobState;
 
 use super::{Event, World};
 use crate::clients::Clients;
@@ -59,7 +59,7 @@ impl World {
         world.clients.only_submits = true;
         world.long_cut = Some(LongCut::default());
         world.event_queue.schedule(BEGINS_US, Event::Fault);
-        world.event_queue.schedule(BEGINS_US - RUSH_US, Event::Wish);
+        world.event_queue.schedule(BEGINS_US - RUSH_US, Event::Operation);
         let is_at_once = world.random.chance(50);
         let at_us = world.moment_of_restart_us();
         for machine in world.sites[CUT_OFF].machines.clone() {
@@ -75,7 +75,7 @@ impl World {
     }
 
     /// Time until the next request of a client; `None` for no further request.
-    pub(super) fn pause_of_wishes_us(&mut self) -> Option<u64> {
+    pub(super) fn pause_of_operations_us(&mut self) -> Option<u64> {
         if self.long_cut.is_none() {
             return Some(50_000 + self.random.below(700_000) as u64);
         }

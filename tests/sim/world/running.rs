@@ -37,7 +37,7 @@ impl World {
         }
         if matches!(alarm, Alarm::Tick) {
             self.ask_to_join(machine);
-            self.brief_if_due(machine);
+            self.sync_if_due(machine);
         }
         self.with(machine, |process, step| process.woken(step, alarm));
     }

@@ -74,9 +74,9 @@ fn brief(message: &Message) -> String {
             }
             other => format!("{other:?} of {from}"),
         },
-        Message::Briefing { leader, term, .. } => format!("briefing from {leader} in {term}"),
+        Message::ExcerptSync { leader, term, .. } => format!("sync from {leader} in {term}"),
         Message::Heartbeat(heartbeat) => format!("{:?}", heartbeat.beat),
-        Message::Wish { number, .. } => format!("wish {number}"),
+        Message::Operation { number, .. } => format!("operation {number}"),
         other => format!("{other:?}"),
     }
 }

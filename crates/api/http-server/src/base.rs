@@ -47,18 +47,18 @@ impl Base {
     ///
     /// # Errors
     /// If it would need escaping in a page, or if its paths could not be told from those without it.
-    pub(crate) fn below(self, path: &str) -> Result<Self, String> {
+    pub(crate) fn below(self, path: &str) -> Result<Self, BaseError> {
         let segments: Vec<&str> = path.split('/').filter(|segment| !segment.is_empty()).collect();
         let is_plain = |segment: &&str| {
             !segment.starts_with('.')
                 && segment.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte))
         };
         if !segments.iter().all(is_plain) {
-            return Err("a sub-path may have only letters, digits and `-._~/`".to_owned());
+            return Err(BaseError::InvalidPath);
         }
         let is_own = |first: &&&str| ROUTES.contains(first) || fleet_protocol::ui::SECTIONS.contains(first);
         if let Some(first) = segments.first().filter(is_own) {
-            return Err(format!("a sub-path cannot begin with `/{first}`, because Fleet has this path itself"));
+            return Err(BaseError::ReservedPath((*first).to_owned()));
         }
         Ok(Self { prefix: segments.iter().map(|segment| format!("/{segment}")).collect(), ..self })
     }
@@ -128,19 +128,38 @@ impl fmt::Display for Base {
     }
 }
 
+/// Why a text is no [`Base`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum BaseError {
+    /// It lacks the scheme `https`, or a valid host and port.
+    #[error("expected an address such as https://fleet.example.com or https://example.com/fleet")]
+    NotHttps,
+    /// Its path would need encoding, or has a segment that begins with a dot.
+    #[error("a sub-path may have only letters, digits and `-._~/`")]
+    InvalidPath,
+    /// Its path begins with this segment of a route.
+    #[error("a sub-path cannot begin with `/{0}`, because Fleet has this path itself")]
+    ReservedPath(String),
+}
+
+/// The message, for callers that only show it.
+impl From<BaseError> for String {
+    fn from(error: BaseError) -> Self {
+        error.to_string()
+    }
+}
+
 /// Reads a public address.
 impl FromStr for Base {
-    type Err = String;
+    type Err = BaseError;
 
-    fn from_str(url: &str) -> Result<Self, String> {
-        let expected =
-            || "expected an address such as https://fleet.example.com or https://example.com/fleet".to_owned();
-        let rest = url.trim().strip_prefix(HTTPS).ok_or_else(expected)?;
+    fn from_str(url: &str) -> Result<Self, BaseError> {
+        let rest = url.trim().strip_prefix(HTTPS).ok_or(BaseError::NotHttps)?;
         let (host, path) = rest.split_once('/').unwrap_or((rest, ""));
         let is_plain = host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._:[]".contains(&byte));
-        let authority = host.parse::<Authority>().ok().filter(|_| is_plain).ok_or_else(expected)?;
+        let authority = host.parse::<Authority>().ok().filter(|_| is_plain).ok_or(BaseError::NotHttps)?;
         if authority.port_u16().is_none() && authority.host() != host {
-            return Err(expected());
+            return Err(BaseError::NotHttps);
         }
         let host = host.strip_suffix(":443").unwrap_or(host).to_ascii_lowercase();
         Self { is_encrypted: true, host, prefix: String::new() }.below(path)

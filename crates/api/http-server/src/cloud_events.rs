@@ -8,6 +8,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use fleet_core::limits::{EVENT_BYTES_MAX, EVENTS_PER_BATCH_MAX};
+use fleet_core::media::essence;
 use fleet_journal::cloud_event::CloudEvent;
 use serde_json::{Map, Value};
 
@@ -43,7 +44,7 @@ fn unknown_form(message: impl Into<String>) -> Refusal {
 /// The error of the first invalid event.
 pub(super) fn read(headers: &HeaderMap, body: &[u8]) -> Result<Vec<CloudEvent>, Refusal> {
     let content_type = headers.get(CONTENT_TYPE).map(|value| text("Content-Type", value)).transpose()?;
-    let media_type = content_type.as_deref().map(media_type).unwrap_or_default();
+    let media_type = content_type.as_deref().map(essence).unwrap_or_default();
     match media_type.as_str() {
         STRUCTURED => structured(body).map(|event| vec![event]),
         BATCH => batch(body),
@@ -63,11 +64,6 @@ pub(super) fn read(headers: &HeaderMap, body: &[u8]) -> Result<Vec<CloudEvent>, 
 pub(super) fn prefers_reply(headers: &HeaderMap) -> bool {
     let values = headers.get_all("prefer").iter().filter_map(|value| value.to_str().ok());
     values.flat_map(|value| value.split(',')).any(|preference| preference.trim().eq_ignore_ascii_case("reply"))
-}
-
-/// `type/subtype` in lower case, without parameters.
-fn media_type(content_type: &str) -> String {
-    content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase()
 }
 
 fn structured(body: &[u8]) -> Result<CloudEvent, Refusal> {

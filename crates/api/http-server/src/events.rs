@@ -13,7 +13,7 @@ use axum::routing::post;
 use fleet_core::Error;
 use fleet_core::limits::HTTP_BODY_BYTES_MAX;
 use fleet_journal::cloud_event::CloudEvent;
-use fleet_operations::views;
+use fleet_operations::events::views::Events;
 use fleet_protocol::pb::v1;
 use futures_util::future::BoxFuture;
 use serde_json::json;
@@ -111,7 +111,7 @@ async fn list(State(door): State<Arc<dyn EventDoor>>, Query(query): Query<Vec<(S
         }
     }
     match door.read(request).await {
-        Ok(answer) => json(StatusCode::OK, &json!(views::Events::from(&answer))),
+        Ok(answer) => json(StatusCode::OK, &json!(Events::from(&answer))),
         Err(error) => failed(&error),
     }
 }

@@ -152,10 +152,10 @@ pub trait FeedSource: Send + Sync + 'static {
 /// The changes. Cheap to clone.
 #[derive(Clone)]
 pub struct Feed {
-    shared: Arc<Shared>,
+    shared: Arc<FeedState>,
 }
 
-struct Shared {
+struct FeedState {
     /// The latest changes in the log, oldest first.
     kept: Mutex<VecDeque<Arc<Change>>>,
     news: broadcast::Sender<Arc<Change>>,
@@ -164,7 +164,7 @@ struct Shared {
 
 /// Adds changes to a feed, as long as it exists.
 #[derive(Clone)]
-pub struct FeedWriter(Weak<Shared>);
+pub struct FeedWriter(Weak<FeedState>);
 
 impl FeedWriter {
     /// Adds a change, which the log has at `place`. Returns whether the feed still exists.
@@ -201,7 +201,7 @@ impl Feed {
     /// An empty feed, for the changes of `source`.
     pub fn new(source: impl FeedSource) -> Self {
         let news = broadcast::Sender::new(KEPT_MAX);
-        Self { shared: Arc::new(Shared { kept: Mutex::default(), news, source: Box::new(source) }) }
+        Self { shared: Arc::new(FeedState { kept: Mutex::default(), news, source: Box::new(source) }) }
     }
 
     /// Adds changes to this feed.
@@ -244,7 +244,7 @@ impl Feed {
 /// The changes for one client.
 struct Reader {
     /// A client must not keep the feed, and with it the store, open.
-    shared: Weak<Shared>,
+    shared: Weak<FeedState>,
     kinds: Vec<Kind>,
     scope: Arc<Scope>,
     /// The last change that the client has received on another node, which may be ahead of this one.

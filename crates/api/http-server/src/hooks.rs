@@ -170,12 +170,12 @@ impl From<Error> for HookRefusal {
 }
 
 #[derive(Clone)]
-struct Shared {
+struct HookState {
     door: Arc<dyn HookDoor>,
     permits: Arc<Permits>,
 }
 
-impl Shared {
+impl HookState {
     fn new(door: Arc<dyn HookDoor>) -> Self {
         Self { door, permits: Arc::default() }
     }
@@ -183,14 +183,14 @@ impl Shared {
 
 /// The route for secure connections.
 pub fn routes(door: Arc<dyn HookDoor>) -> Router {
-    Router::new().route(PATH, any(receive)).with_state(Shared::new(door))
+    Router::new().route(PATH, any(receive)).with_state(HookState::new(door))
 }
 
 /// The route on the plain port: only for programs on this machine.
 pub fn plain_routes(door: Arc<dyn HookDoor>) -> PlainRoutes {
     let refuse = || async { refuse_stranger("this request comes from another machine") };
     PlainRoutes {
-        local: Router::new().route(PATH, any(receive_nearby)).with_state(Shared::new(door)),
+        local: Router::new().route(PATH, any(receive_nearby)).with_state(HookState::new(door)),
         remote: Router::new().route(PATH, any(refuse)),
     }
 }
@@ -206,7 +206,7 @@ fn refuse_stranger(reason: &str) -> Response {
 #[derive(Clone, Copy)]
 struct NeedsSecret;
 
-async fn receive_nearby(shared: State<Shared>, name: Path<String>, mut request: Request) -> Response {
+async fn receive_nearby(shared: State<HookState>, name: Path<String>, mut request: Request) -> Response {
     if is_from_job(request.headers()) {
         request.extensions_mut().insert(NeedsSecret);
     }
@@ -231,7 +231,7 @@ fn foreign_origin(headers: &HeaderMap) -> Option<&'static str> {
     (!is_near).then_some("`Host` must be localhost or a loopback address")
 }
 
-async fn receive(State(shared): State<Shared>, Path(name): Path<String>, request: Request) -> Response {
+async fn receive(State(shared): State<HookState>, Path(name): Path<String>, request: Request) -> Response {
     let client = request.extensions().get().map(|Client(address)| *address);
     let holder = request.extensions().get::<Stranger>().map_or(Holder::Known, |_| Holder::Stranger(client));
     let result = match shared.permits.take(holder) {
@@ -437,7 +437,7 @@ mod tests {
     #[tokio::test]
     async fn excess_and_large_requests_are_refused() {
         let door = Arc::new(Door::default());
-        let shared = Shared::new(Arc::<Door>::clone(&door));
+        let shared = HookState::new(Arc::<Door>::clone(&door));
         let post = |bytes: usize| {
             let request = axum::http::Request::post("/hooks/a").body(Body::from(vec![b'x'; bytes])).expect("a request");
             receive(State(shared.clone()), Path("a".to_owned()), request)

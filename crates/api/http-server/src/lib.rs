@@ -22,7 +22,7 @@ mod server;
 pub mod session;
 
 pub use access_log::ACCESS_TARGET;
-pub use base::Base;
+pub use base::{Base, BaseError};
 pub use body::read_body;
 pub use certificate::ServerFiles;
 pub use connection::{Bounds, connection};

@@ -48,7 +48,7 @@ pub trait FactsSource: Send + Sync + 'static {
 }
 
 #[derive(Clone)]
-struct Shared {
+struct StatusSources {
     facts: Arc<dyn FactsSource>,
     metrics: PrometheusHandle,
 }
@@ -92,7 +92,7 @@ impl Server {
     /// Starts serving.
     pub fn start(parts: ServerParts) -> Self {
         let (stop, stopped) = watch::channel(false);
-        let shared = Shared { facts: parts.facts, metrics: parts.metrics };
+        let shared = StatusSources { facts: parts.facts, metrics: parts.metrics };
         let own = own_routes(shared);
         let secure = own.clone().fallback_service(parts.secure);
         // The layer changes the path, so it must come before the routes. The proxy's own checks name no client.
@@ -116,7 +116,7 @@ impl Server {
 }
 
 /// The server's own routes.
-fn own_routes(shared: Shared) -> Router {
+fn own_routes(shared: StatusSources) -> Router {
     Router::new()
         .route("/health", get(health))
         .route("/ready", get(ready))
@@ -196,7 +196,7 @@ async fn told(stop: &mut watch::Receiver<bool>) {
 }
 
 /// With `?words=levels`, the status of each check is its level.
-async fn health(State(shared): State<Shared>, RawQuery(query): RawQuery) -> Response {
+async fn health(State(shared): State<StatusSources>, RawQuery(query): RawQuery) -> Response {
     let document = shared.facts.facts().document();
     let code =
         if document.status == HealthStatus::Unhealthy { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::OK };
@@ -206,7 +206,7 @@ async fn health(State(shared): State<Shared>, RawQuery(query): RawQuery) -> Resp
     json(code, &document)
 }
 
-async fn ready(State(shared): State<Shared>) -> Response {
+async fn ready(State(shared): State<StatusSources>) -> Response {
     let reasons = shared.facts.facts().reasons_not_ready();
     let code = if reasons.is_empty() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     json(code, &serde_json::json!({ "ready": reasons.is_empty(), "reasons": reasons }))
@@ -221,7 +221,7 @@ pub fn metrics_text(facts: &dyn FactsSource, metrics: &PrometheusHandle) -> Stri
     metrics.render() + &of_sites.handle().render()
 }
 
-async fn render_metrics(State(shared): State<Shared>) -> Response {
+async fn render_metrics(State(shared): State<StatusSources>) -> Response {
     let text = metrics_text(&*shared.facts, &shared.metrics);
     ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], text).into_response()
 }

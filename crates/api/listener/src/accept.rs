@@ -33,7 +33,7 @@ pub(super) struct Takers {
 }
 
 /// The data that every handshake needs.
-pub(super) struct Shared {
+pub(super) struct HandshakeContext {
     pub(super) options: ListenerOptions,
     pub(super) runtimes: Runtimes,
     pub(super) configurations: Configurations,
@@ -45,7 +45,7 @@ pub(super) struct Shared {
     client_connections: Arc<Semaphore>,
 }
 
-impl Shared {
+impl HandshakeContext {
     pub(super) fn new(
         options: ListenerOptions,
         runtimes: Runtimes,
@@ -81,7 +81,7 @@ impl Shared {
 }
 
 /// Accepts until the listener drains. Closes the port when it returns.
-pub(super) async fn run(socket: TcpListener, shared: Arc<Shared>) {
+pub(super) async fn run(socket: TcpListener, shared: Arc<HandshakeContext>) {
     let draining = reached(Phase::Draining, shared.phases.clone());
     tokio::pin!(draining);
     loop {
@@ -103,7 +103,7 @@ pub(super) async fn run(socket: TcpListener, shared: Arc<Shared>) {
     }
 }
 
-fn greet(shared: &Arc<Shared>, tcp: TcpStream, remote: SocketAddr) {
+fn greet(shared: &Arc<HandshakeContext>, tcp: TcpStream, remote: SocketAddr) {
     if shared.options.policy == Policy::Development && !remote.ip().is_loopback() {
         tracing::warn!(%remote, "connection refused: a development fleet accepts only this machine");
         return;

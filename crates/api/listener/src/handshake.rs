@@ -20,7 +20,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 use tokio_rustls::{LazyConfigAcceptor, StartHandshake};
 
-use crate::accept::Shared;
+use crate::accept::HandshakeContext;
 use crate::metrics::Outcome;
 use crate::pending::{Ended, Place};
 use crate::stream::{ActorLink, Admission, AdmittedStream};
@@ -76,7 +76,7 @@ fn choose<'a>(offered: impl Iterator<Item = &'a [u8]>) -> Option<Protocol> {
 }
 
 /// Reads the first message, and continues on the protocol's runtime.
-pub(super) async fn begin(shared: Arc<Shared>, tcp: TcpStream, remote: SocketAddr, mut place: Place) {
+pub(super) async fn begin(shared: Arc<HandshakeContext>, tcp: TcpStream, remote: SocketAddr, mut place: Place) {
     let start = match place.hold(LazyConfigAcceptor::new(Acceptor::default(), tcp)).await {
         Ok(Ok(start)) => start,
         Ok(Err(error)) => return refused(remote, &error),
@@ -99,7 +99,7 @@ pub(super) async fn begin(shared: Arc<Shared>, tcp: TcpStream, remote: SocketAdd
 }
 
 async fn finish(
-    shared: Arc<Shared>,
+    shared: Arc<HandshakeContext>,
     protocol: Protocol,
     accepted: Accepted,
     tcp: std::net::TcpStream,
@@ -129,7 +129,7 @@ async fn finish(
 
 /// Identifies the caller at the other end of `stream`, and counts the connection.
 fn admit(
-    shared: &Shared,
+    shared: &HandshakeContext,
     protocol: Protocol,
     stream: TlsStream<TcpStream>,
     remote: SocketAddr,
@@ -206,7 +206,7 @@ fn age_max(identity: &PeerIdentity) -> Option<Duration> {
 }
 
 async fn hand_over(
-    shared: &Shared,
+    shared: &HandshakeContext,
     protocol: Protocol,
     stream: AdmittedStream,
     identity: PeerIdentity,

@@ -35,7 +35,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tonic::service::Routes;
 
-use crate::accept::{Shared, Takers};
+use crate::accept::{HandshakeContext, Takers};
 
 pub use fleet_trust::access::Protocol;
 pub use server::for_caller;
@@ -195,7 +195,7 @@ impl Listener {
             sites: sites_sender,
             actors: services.actors,
         };
-        let shared = Shared::new(self.options, runtimes.clone(), takers, keys, phases)?;
+        let shared = HandshakeContext::new(self.options, runtimes.clone(), takers, keys, phases)?;
         let socket = {
             let _context = runtimes.peer.enter();
             tokio::net::TcpListener::from_std(self.socket).map_err(|source| {

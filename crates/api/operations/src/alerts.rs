@@ -1,12 +1,18 @@
 //! Alerts, silences, announcements and messages.
 
-use crate::views::{AlertRules, Alerts, Announcement, NotifiedReceivers, Silence, TestedReceivers};
+pub mod incidents;
+pub mod notifications;
+pub mod receivers;
+pub mod views;
+
+use clap::Args;
 use fleet_core::{Digest, Error, text};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::alerts_client::AlertsClient;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use self::views::{AlertRules, Alerts, Announcement, NotifiedReceivers, Silence, TestedReceivers};
 use crate::Nothing;
 use crate::calls::Calls;
 use crate::declaration::operations;
@@ -31,9 +37,9 @@ operations! {
     /// Show a text on every page, and send it to the receivers
     ANNOUNCE: NewAnnouncement => Announcement = "announce", AlertsAnnounce, Put "/announcement", announce;
     /// Show the announcement
-    ANNOUNCEMENT_GET: Nothing => Announcement = "announcement get", AlertsGetAnnouncement, Get "/announcement", announcement;
+    ANNOUNCEMENT_GET: Nothing => Announcement = "announcement get", AlertsGetAnnouncement, Get "/announcement", announcement, without_command;
     /// Remove the announcement
-    ANNOUNCEMENT_CLEAR: Nothing => Announcement = "announcement clear", AlertsAnnounce, Delete "/announcement", clear;
+    ANNOUNCEMENT_CLEAR: Nothing => Announcement = "announcement clear", AlertsAnnounce, Delete "/announcement", clear, without_command;
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -77,9 +83,10 @@ async fn silence(calls: Calls, new: NewSilence) -> Result<Silence, Error> {
     Ok(Silence::from(&calls.fleet(AlertsClient::silence_alerts, request).await?))
 }
 
-#[derive(Deserialize, JsonSchema)]
+#[derive(Args, Debug, Deserialize, JsonSchema)]
 pub struct WhichSilence {
     /// Id of the silence.
+    #[arg(help = "Id of the silence, as `alert list` shows it")]
     pub silence: String,
 }
 
@@ -88,9 +95,10 @@ async fn unsilence(calls: Calls, which: WhichSilence) -> Result<Silence, Error> 
     Ok(Silence::from(&calls.fleet(AlertsClient::unsilence_alerts, request).await?))
 }
 
-#[derive(Deserialize, JsonSchema)]
+#[derive(Args, Debug, Deserialize, JsonSchema)]
 pub struct Test {
     /// Name of one receiver. The default is all.
+    #[arg(help = "Name of one receiver [default: all]")]
     pub receiver: Option<String>,
 }
 

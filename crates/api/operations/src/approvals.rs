@@ -1,6 +1,8 @@
 //! Approvals.
 
-use crate::views::{Approval, Approvals, DecidedApproval};
+pub mod views;
+
+use clap::Args;
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
@@ -8,6 +10,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
+use self::views::{Approval, Approvals, DecidedApproval};
 use crate::calls::Calls;
 use crate::declaration::operations;
 use crate::input::Text;
@@ -49,7 +52,7 @@ async fn list(calls: Calls, page: Page) -> Result<Approvals, Error> {
     Ok(Approvals::from(&calls.fleet(FleetClient::list_approvals, request).await?))
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Args, Debug, Deserialize, JsonSchema)]
 pub struct Which {
     /// Id of the approval or of the job that waits for it, or a unique prefix.
     pub approval: String,

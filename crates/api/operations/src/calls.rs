@@ -22,7 +22,7 @@ use tower::util::BoxCloneSyncService;
 use uuid::Uuid;
 
 /// How long a call within a node is repeated while the site has no leader. A new one is elected within about a second.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(5);
+pub(crate) const LEADER_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// Sets the ids of steps apart from those for the keys of clients. No namespace has this name.
 const STEP_KEYS: &str = "/steps";
@@ -66,7 +66,7 @@ impl Calls {
         let (transport, check) = (transport.into(), Arc::new(check));
         Self {
             transport,
-            patience: PATIENCE,
+            patience: LEADER_WAIT_MAX,
             keeps_flags: false,
             accepts_shared_counts: false,
             site: None,
@@ -169,7 +169,7 @@ impl Calls {
     /// `InvalidInput` if `site` is not a valid name.
     pub fn at_site(self, site: &str) -> Result<Self, Error> {
         let wrong = |problem: String| Error::new(ErrorKind::InvalidInput, format!("site: {problem}"));
-        let name = site.parse::<SiteName>().map_err(wrong)?;
+        let name = site.parse::<SiteName>().map_err(|error| wrong(error.to_string()))?;
         let value = AsciiMetadataValue::try_from(name.as_str()).map_err(|error| wrong(error.to_string()))?;
         Ok(Self { site: Some(value), ..self })
     }

@@ -9,10 +9,6 @@ use futures_util::future::BoxFuture;
 
 use crate::calls::Calls;
 
-/// The beginnings of the names of operations that no command of `fleetctl` has.
-const WITHOUT_COMMAND: &[&str] =
-    &["login", "logout", "lease", "job wait", "job change", "job preview", "apply preview", "announcement"];
-
 /// The HTTP method of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verb {
@@ -45,6 +41,8 @@ pub struct Declaration {
     pub summary: &'static str,
     /// Whether it calls all sites unless one is selected.
     pub is_at_all_sites: bool,
+    /// Whether `fleetctl` has a command of this name.
+    pub has_command: bool,
 }
 
 impl Declaration {
@@ -63,7 +61,7 @@ impl Declaration {
 
     /// The command that does the same, if there is one.
     pub fn command(&self) -> Option<String> {
-        (!WITHOUT_COMMAND.iter().any(|start| self.name.starts_with(start))).then(|| format!("fleetctl {}", self.name))
+        self.has_command.then(|| format!("fleetctl {}", self.name))
     }
 
     /// The name as one word, for programs.
@@ -77,6 +75,10 @@ impl Declaration {
 
     pub(crate) const fn at_all_sites(self) -> Self {
         Self { is_at_all_sites: true, ..self }
+    }
+
+    pub(crate) const fn without_command(self) -> Self {
+        Self { has_command: false, ..self }
     }
 }
 
@@ -123,11 +125,13 @@ impl<Input, Output> Deref for Operation<Input, Output> {
 /// /// Change rules of a queue
 /// SET: Change => Queue = "queue set", FleetPutQueue, Patch "/queues/{queue}", set;
 /// ```
+///
+/// After the function, a row may name methods of [`Declaration`] that adjust it, such as `at_all_sites` or `without_command`.
 macro_rules! operations {
     ($(
         #[doc = $summary:literal]
         $constant:ident: $input:ty => $output:ty =
-            $name:literal, $method:ident, $verb:ident $path:literal, $run:expr $(, $adjust:ident $(($argument:expr))?)?;
+            $name:literal, $method:ident, $verb:ident $path:literal, $run:expr $(, $adjust:ident $(($argument:expr))?)*;
     )+) => {
         $(
             #[doc = $summary]
@@ -140,7 +144,8 @@ macro_rules! operations {
                     path: $path,
                     summary: $summary.trim_ascii_start(),
                     is_at_all_sites: false,
-                }$(.$adjust($($argument)?))?,
+                    has_command: true,
+                }$(.$adjust($($argument)?))*,
                 run: |calls, input| {
                     let run = $run;
                     Box::pin(run(calls, input))

@@ -1,6 +1,8 @@
 //! The configuration of nodes, checklists and support bundles.
 
-use crate::views::{Checklist, Config, ConfigDiff, ReloadedConfig, SupportBundle};
+pub mod support;
+pub mod views;
+
 use fleet_core::Error;
 use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
@@ -8,11 +10,11 @@ use fleet_protocol::pb::v1::diagnostics_client::DiagnosticsClient;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use self::views::{Checklist, Config, ConfigDiff, ReloadedConfig, SupportBundle};
 use crate::Nothing;
 use crate::calls::Calls;
 use crate::declaration::operations;
 use crate::input::Text;
-use crate::support;
 
 operations! {
     /// Show the settings of a node and their origins, without secrets

@@ -1,6 +1,7 @@
 //! Events, and subscriptions to those of other sites.
 
-use crate::views::{Events, PublishedEvent, Subscriptions};
+pub mod views;
+
 use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
@@ -8,6 +9,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
+use self::views::{Events, PublishedEvent, Subscriptions};
 use crate::Nothing;
 use crate::calls::Calls;
 use crate::declaration::operations;

@@ -1,6 +1,7 @@
 //! Versioned property graphs.
 
 pub mod capsule;
+pub mod views;
 
 use fleet_contracts::graph::Item;
 use fleet_core::{Error, ErrorKind};
@@ -11,14 +12,14 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use self::views::{
+    AddedCommit, Graph, GraphCommit, GraphCommits, GraphDiff, GraphNodes, GraphPath, GraphSample, GraphTag, GraphTags,
+    Graphs, decode,
+};
 use crate::Nothing;
 use crate::calls::Calls;
 use crate::declaration::operations;
 use crate::input::Text;
-use crate::views::graph::{
-    AddedCommit, Graph, GraphCommit, GraphCommits, GraphDiff, GraphNodes, GraphPath, GraphSample, GraphTag, GraphTags,
-    Graphs, decode,
-};
 
 /// Most bytes of a result that is put together from pages.
 pub const RESULT_BYTES_MAX: usize = 64 << 20;

@@ -1,8 +1,14 @@
 //! Jobs.
 
+pub mod filter;
+pub mod outbox;
+pub mod requests;
+pub mod states;
+pub mod unread_requests;
+pub mod views;
+
 use std::time::Duration;
 
-use crate::views::{Job, JobDefinition, JobFiles, JobJournal, JobLogs, Jobs, MovedJob, SubmittedJob, TaskRuns, job_id};
 use fleet_core::limits::JOB_WAIT_MAX;
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::methods::Method;
@@ -10,17 +16,20 @@ use fleet_protocol::pages;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::pb::v1::outbox_client::OutboxClient;
+use fleet_protocol::text::job_id;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
-use super::filter::Conditions;
-use super::workflows::Source;
-use crate::calls::{Calls, PATIENCE};
+use self::filter::Conditions;
+use self::outbox::views::MovedJob;
+use self::views::files::JobFiles;
+use self::views::runs::TaskRuns;
+use self::views::{Job, JobDefinition, JobJournal, JobLogs, Jobs};
+use crate::calls::{Calls, LEADER_WAIT_MAX};
 use crate::declaration::operations;
-use crate::input::{Moment, Text};
+use crate::input::Text;
 
 /// Jobs in a response, unless the request says otherwise.
 const LIMIT_DEFAULT: u32 = 50;
@@ -30,14 +39,12 @@ const ASK_AGAIN_AFTER: Duration = Duration::from_millis(250);
 static WHOLE_JOBS: Semaphore = Semaphore::const_new(8);
 
 operations! {
-    /// Run a workflow
-    SUBMIT: Submission => SubmittedJob = "submit", FleetSubmit, Post "/jobs", submit;
     /// List jobs, newest first
     LIST: Page => Jobs = "job list", FleetListJobs, Get "/jobs", list;
     /// Show a job and its tasks
     GET: Which => Job = "job get", FleetGetJob, Get "/jobs/{job}", get;
     /// Wait until a job ends, for up to a minute; `state` of the job tells whether it has ended
-    WAIT: Wait => Job = "job wait", FleetWatchJob, Get "/jobs/{job}/wait", wait, also_calling(&[Method::FleetGetJob]);
+    WAIT: Wait => Job = "job wait", FleetWatchJob, Get "/jobs/{job}/wait", wait, also_calling(&[Method::FleetGetJob]), without_command;
     /// Show the journal of a job, and the input and output of its tasks
     JOURNAL: Journal => JobJournal = "job journal", FleetGetJournal, Get "/jobs/{job}/journal", journal;
     /// List each run of the tasks of a job, with the input, request and result of one
@@ -84,88 +91,10 @@ pub struct CancelOrder {
     pub tree: bool,
 }
 
-#[derive(Debug, Default, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct Submission {
-    #[serde(flatten)]
-    pub source: Source,
-    /// Input of the workflow. The default is `{}`.
-    #[serde(default)]
-    pub input: Value,
-    /// Site that runs the job. The default is the site that the workflow names, else that of the called node.
-    #[serde(default)]
-    pub site: Text,
-    /// Tags that the robot must have.
-    #[serde(default)]
-    pub tags: Vec<String>,
-    /// Priority, 0 to 20; higher runs first.
-    pub priority: Option<u32>,
-    /// Submit only once: a repeated request with the same key returns the same job. Also the header `Idempotency-Key`.
-    #[serde(default)]
-    pub idempotency_key: Text,
-    /// Queue of the job.
-    #[serde(default)]
-    pub queue: Text,
-    /// Unique name of the job in its queue.
-    #[serde(default)]
-    pub reference: Text,
-    /// Start the job not before this time.
-    #[serde(default)]
-    pub not_before: Moment,
-    /// Time until which the job must have ended.
-    #[serde(default)]
-    pub deadline: Moment,
-    /// Respond when the job has ended, with its `state` and its `output` or `error`. After `timeoutMs`, `state` is the current one.
-    /// This needs the action `job.get`.
-    #[serde(default)]
-    pub wait: bool,
-    /// Longest wait, milliseconds, at most a minute. The default is a minute.
-    pub timeout_ms: Option<u64>,
-}
-
 /// `timeout_ms` for a request that waits. It is never 0, which would mean a request without a wait.
 pub(crate) fn wait_ms(timeout_ms: Option<u64>) -> u32 {
     let longest = u32::try_from(JOB_WAIT_MAX.as_millis()).unwrap_or(u32::MAX);
     timeout_ms.and_then(|ms| u32::try_from(ms).ok()).map_or(longest, |ms| ms.clamp(1, longest))
-}
-
-/// Submits `request` with the workflow of `source`.
-///
-/// # Errors
-/// As the site responds.
-pub async fn send(calls: &Calls, source: Source, mut request: v1::SubmitRequest) -> Result<v1::SubmitResponse, Error> {
-    match source.name() {
-        Some(name) => name.clone_into(&mut request.deployed),
-        None => request.workflow = source.required(calls).await?,
-    }
-    calls.fleet(FleetClient::submit, request).await
-}
-
-pub(crate) async fn submit(calls: Calls, job: Submission) -> Result<SubmittedJob, Error> {
-    if job.timeout_ms.is_some() && !job.wait {
-        return Err(Error::new(ErrorKind::InvalidInput, "timeoutMs: it requires `wait`"));
-    }
-    let input = if job.input.is_null() { json!({}) } else { job.input };
-    let request = v1::SubmitRequest {
-        job_id: calls.change_id().as_bytes().to_vec(),
-        input: input.to_string().into_bytes(),
-        site: job.site.0,
-        tags: job.tags,
-        priority: job.priority,
-        idempotency_key: job.idempotency_key.0,
-        queue: job.queue.0,
-        reference: job.reference.0,
-        not_before_ms: job.not_before.ms(),
-        deadline_ms: job.deadline.ms(),
-        wait_ms: if job.wait { wait_ms(job.timeout_ms) } else { 0 },
-        ..v1::SubmitRequest::default()
-    };
-    let mut response = send(&calls, job.source, request).await?;
-    if job.wait && response.job.is_none() && response.warnings.is_empty() {
-        let reason = "the node passed the request to another site";
-        response.warnings.push(format!("the job was accepted, but its state is unknown: {reason}"));
-    }
-    Ok(SubmittedJob::from(&response))
 }
 
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
@@ -258,7 +187,7 @@ async fn wait(calls: Calls, wait: Wait) -> Result<Job, Error> {
             }
             Err(error) => {
                 let may_pass = matches!(error.kind, ErrorKind::Unavailable | ErrorKind::NotLeader);
-                if !may_pass || failing_since.get_or_insert_with(Instant::now).elapsed() >= PATIENCE {
+                if !may_pass || failing_since.get_or_insert_with(Instant::now).elapsed() >= LEADER_WAIT_MAX {
                     return Err(error);
                 }
             }

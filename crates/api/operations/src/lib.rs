@@ -7,67 +7,56 @@
 //! ```
 //!
 //! Code that knows its operation calls the [constant](Operation), so a renamed field is a compile error. The others use the
-//! [untyped table](all), which is derived from the constants. There is one module for each noun, and [`views`] has the outputs.
-//! The services decide who may call a method, so this crate has no access rules.
+//! [untyped table](all), which is derived from the constants. The services decide who may call a method, so this crate has no
+//! access rules.
+//!
+//! Each feature has one module with its operations and their inputs. Further nouns of a feature are its submodules, such as
+//! [`queues::batches`]. The outputs are beside their operations, in a submodule `views`. [`input`] and [`output`] have the parts
+//! that all features share.
+//!
+//! An input that derives `clap::Args` is also the flags of its command in `fleetctl`. The comment of a field is then both its
+//! description in the API and its help, unless `#[arg(help = …)]` replaces the help.
 
 #![expect(
     missing_docs,
     reason = "the comments of inputs and outputs enter the OpenAPI document, and a test checks those"
 )]
 
+pub mod accounts;
 pub mod alerts;
 pub mod approvals;
-pub mod audit;
-pub mod backups;
-pub mod batches;
-pub mod breakers;
-pub mod changes;
-pub mod connections;
-pub mod consent;
-pub mod contracts;
+pub mod backup;
+pub mod checks;
 pub mod diagnostics;
 pub mod events;
-pub mod filter;
-pub mod folders;
-pub mod grants;
 pub mod graphs;
-pub mod incidents;
 pub mod jobs;
-pub mod keys;
-pub mod leases;
+pub mod logs;
 pub mod maintenance;
+pub mod members;
 pub mod monitor;
-pub mod node_logs;
-pub mod nodes;
-pub mod notifications;
-pub mod policies;
 pub mod queues;
-pub mod receivers;
-pub mod requests;
 pub mod retries;
 pub mod schedules;
+pub mod schemas;
 pub mod secrets;
 pub mod services;
-pub mod shortlist;
-pub mod sites;
 pub mod state;
-pub mod status;
-pub mod tokens;
+pub mod submission;
 pub mod triggers;
-pub mod users;
-pub mod variables;
 pub mod workflows;
 
 mod calls;
+pub mod consent;
 mod declaration;
 mod functions;
 pub mod input;
-pub mod support;
+pub mod output;
+pub mod shortlist;
 mod table;
-pub mod unread_requests;
 mod untyped;
-pub mod views;
 pub mod words;
+pub mod workflow_names;
 
 pub use calls::{Caller, Calls, Transport};
 pub use declaration::{Declaration, Operation, Verb};

@@ -3,11 +3,12 @@
 pub mod nodes;
 pub mod sites;
 pub mod timing;
+pub mod views;
 
+use self::views::{NamedNode, Pauses, SiteTiming, Stores, VerifiedNode, Versions};
 use crate::Nothing;
 use crate::declaration::operations;
-use crate::nodes::Which;
-use crate::views::maintenance::{NamedNode, Pauses, SiteTiming, Stores, VerifiedNode, Versions};
+use crate::members::nodes::Which;
 
 operations! {
     /// Show which sites are paused

@@ -1,8 +1,7 @@
 //! Health, reports, slow steps and event streams.
 
-use crate::views::monitor::{StreamEvent, StreamPage};
-use crate::views::{Health, Performance, Report, SecurityReport, Streams};
-use crate::views::{document, graph};
+pub mod views;
+
 use fleet_contracts::{GRAPH_COMMITS, GRAPH_TAGS, RITUAL_EVENTS};
 use fleet_core::Error;
 use fleet_protocol::pb::v1;
@@ -12,9 +11,13 @@ use fleet_protocol::pb::v1::monitor_client::MonitorClient;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use self::views::reports::{Report, SecurityReport};
+use self::views::{Health, Performance, StreamEvent, StreamPage, Streams};
 use crate::Nothing;
 use crate::calls::Calls;
 use crate::declaration::operations;
+use crate::graphs::views::event_of;
+use crate::output::document;
 
 operations! {
     /// Show the health, memory, disk and processors of nodes
@@ -119,7 +122,7 @@ async fn read_stream(calls: Calls, Reading { name, after, limit }: Reading) -> R
                 v1::ListGraphEventsRequest { after, limit, is_of_tags: name == GRAPH_TAGS, ..Default::default() };
             let page = calls.fleet(GraphsClient::list_graph_events, request).await?;
             let one = |event: v1::GraphEvent| {
-                Ok(StreamEvent { position: event.position, event: serde_json::json!(graph::event_of(event)?) })
+                Ok(StreamEvent { position: event.position, event: serde_json::json!(event_of(event)?) })
             };
             let events = page.events.into_iter().map(one).collect::<Result<_, Error>>()?;
             Ok(StreamPage { events, next: page.next, more: page.next < page.last })

@@ -1,19 +1,24 @@
 //! Queues, and the jobs that are added to them.
 
 mod adding;
+pub mod batches;
+pub mod leases;
 mod rules;
 mod schema;
+pub mod views;
 
-use crate::views::{AddedJobs, DeletedQueue, Queue, Queues};
+use clap::Args;
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use self::views::{AddedJobs, DeletedQueue, Queue, Queues};
+
 pub use self::adding::{AddedFile, Item, Items};
 pub use self::rules::{Clearable, Rules};
-pub use self::schema::item_schema;
+pub use self::schema::{NoItemSchema, item_schema};
 use crate::Nothing;
 use crate::calls::Calls;
 use crate::declaration::operations;
@@ -38,7 +43,7 @@ operations! {
 }
 
 /// Selects a queue.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Args, Debug, Deserialize, JsonSchema)]
 pub struct Which {
     /// Name of the queue.
     pub queue: String,

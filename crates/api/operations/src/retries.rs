@@ -1,24 +1,29 @@
 //! Retries of ended jobs, and their previews.
 
-use crate::views::{RetryPlans, SubmittedJob, job_id};
+pub mod changes;
+pub mod views;
+
 use fleet_core::Error;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::retries;
+use fleet_protocol::text::job_id;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::changes::Action;
-use super::filter::Conditions;
+use self::changes::Action;
+use self::views::RetryPlans;
 use crate::calls::Calls;
 use crate::declaration::operations;
+use crate::jobs::filter::Conditions;
+use crate::jobs::views::SubmittedJob;
 
 operations! {
     /// Continue an ended job as a new job that keeps its finished work, also with a corrected workflow or input
     RETRY: Retry => SubmittedJob = "job retry", FleetRetryJob, Post "/jobs/{job}/retry", retry;
     /// Show what the retries of jobs would keep and run, and which choices they need; changes nothing
-    PREVIEW: Preview => RetryPlans = "job preview", FleetPreviewRetries, Post "/jobs/previews", preview;
+    PREVIEW: Preview => RetryPlans = "job preview", FleetPreviewRetries, Post "/jobs/previews", preview, without_command;
 }
 
 /// What differs between an ended job and its retry. These members need the action `job.correct`.

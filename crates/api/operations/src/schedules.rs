@@ -1,6 +1,7 @@
 //! Schedules and their ticks.
 
-use crate::views::{ControlledSchedule, PutSchedule, Schedule, Schedules, Ticks};
+pub mod views;
+
 use fleet_core::{Error, ErrorKind, limits};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
@@ -8,10 +9,11 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::workflows::Source;
+use self::views::{ControlledSchedule, PutSchedule, Schedule, Schedules, Ticks};
 use crate::calls::Calls;
 use crate::declaration::operations;
 use crate::input::Moment;
+use crate::submission::Source;
 
 operations! {
     /// List schedules with their next job

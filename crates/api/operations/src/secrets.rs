@@ -1,6 +1,8 @@
 //! Stored secrets.
 
-use crate::views::{Secret, Secrets};
+pub mod connections;
+pub mod views;
+
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::secrets_client::SecretsClient;
@@ -8,6 +10,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
+use self::views::{Secret, Secrets};
 use crate::Nothing;
 use crate::calls::Calls;
 use crate::declaration::operations;

@@ -1,5 +1,9 @@
 //! Long-running services. A change returns when its rollout has begun; `service get` shows its progress.
 
+pub mod breakers;
+pub mod states;
+pub mod views;
+
 use std::collections::BTreeMap;
 
 use fleet_core::{Error, ErrorKind};
@@ -8,12 +12,12 @@ use fleet_protocol::pb::v1::services_client::ServicesClient;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use self::views::{
+    ScaledServices, Service, ServiceFile, ServiceHistory, ServiceLogs, ServicePlan, ServicePlans, Services,
+};
 use crate::calls::Calls;
 use crate::declaration::operations;
 use crate::input::Text;
-use crate::views::{
-    ScaledServices, Service, ServiceFile, ServiceHistory, ServiceLogs, ServicePlan, ServicePlans, Services,
-};
 
 operations! {
     /// List the services of the site

@@ -6,8 +6,6 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::input::Text;
-use crate::views::states::{CheckResult, NodeState, SiteState};
-use crate::views::{Check, Node, Site};
 
 /// An item of such a list.
 pub trait Listed {
@@ -51,53 +49,11 @@ pub fn problems_first<'a, Item: Listed>(items: impl IntoIterator<Item = &'a Item
     items
 }
 
-impl Listed for Node {
-    const SURVEYED_MAX: usize = 20;
-
-    fn has_problem(&self) -> bool {
-        self.state != NodeState::Alive
-    }
-
-    fn texts(&self) -> Vec<&str> {
-        let tags = self.tags.iter().map(String::as_str);
-        tags.chain([
-            self.name.as_str(),
-            self.state.as_str(),
-            self.role(),
-            self.platform.as_str(),
-            self.version.as_str(),
-        ])
-        .collect()
-    }
-}
-
-impl Listed for Site {
-    const SURVEYED_MAX: usize = 12;
-
-    fn has_problem(&self) -> bool {
-        self.held || self.disk_full || !matches!(self.state, SiteState::Alive | SiteState::Removed)
-    }
-
-    fn texts(&self) -> Vec<&str> {
-        vec![self.name.as_str(), self.state.as_str()]
-    }
-}
-
-impl Listed for Check {
-    const SURVEYED_MAX: usize = 150;
-
-    fn has_problem(&self) -> bool {
-        self.result != CheckResult::Ok
-    }
-
-    fn texts(&self) -> Vec<&str> {
-        self.node.as_deref().into_iter().chain([self.name.as_str(), self.result.as_str()]).collect()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::members::nodes::views::{Node, NodeState};
+    use crate::members::sites::views::{Site, SiteState};
 
     /// Nodes of which the last one is down, and every second one has a tag.
     fn nodes(count: usize) -> Vec<Node> {

@@ -1,5 +1,9 @@
 //! The state between jobs.
 
+pub mod variables;
+pub mod views;
+
+use clap::Args;
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::state_client::StateClient;
@@ -7,9 +11,9 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
+use self::views::{ChangedState, StateEntries, StateEntry};
 use crate::calls::Calls;
 use crate::declaration::operations;
-use crate::views::state_entry::{ChangedState, StateEntries, StateEntry};
 
 operations! {
     /// List the keys that jobs share, with their values
@@ -22,15 +26,18 @@ operations! {
     DELETE: Target => ChangedState = "state delete", StateChangeState, Delete "/state/{namespace}/{key}", delete;
 }
 
-#[derive(Deserialize, JsonSchema)]
+#[derive(Args, Debug, Deserialize, JsonSchema)]
 pub struct Selection {
     /// Only this namespace.
     pub namespace: Option<String>,
     /// Only keys that begin with this text.
+    #[arg(long, value_name = "TEXT")]
     pub prefix: Option<String>,
     /// Most keys in the response. The default is 100.
+    #[arg(long, value_name = "COUNT", help = "Most keys to list [default: 100]")]
     pub limit: Option<u32>,
     /// The `nextPage` of the previous response.
+    #[arg(long, help = "Continue an earlier list at this page")]
     pub page: Option<String>,
 }
 
@@ -45,9 +52,10 @@ async fn list(calls: Calls, selection: Selection) -> Result<StateEntries, Error>
     Ok(StateEntries::from(&calls.fleet(StateClient::list_state, request).await?))
 }
 
-#[derive(Deserialize, JsonSchema)]
+#[derive(Args, Debug, Deserialize, JsonSchema)]
 pub struct Which {
     /// The namespace whose jobs use the key.
+    #[arg(help = "Namespace whose jobs use the key")]
     pub namespace: String,
     /// The key.
     pub key: String,

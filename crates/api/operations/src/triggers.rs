@@ -1,7 +1,8 @@
 //! Webhooks, forms, file triggers, mail triggers and polling triggers.
 
-use crate::views::trigger::Delivery;
-use crate::views::{Trigger, Triggers};
+pub mod views;
+
+use clap::Args;
 use fleet_core::limits::{TRIGGER_STABLE_MS, WEBHOOK_BODY_BYTES_MAX};
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
@@ -11,10 +12,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::workflows::Source;
+use self::views::{Delivery, Trigger, Triggers};
 use crate::Nothing;
 use crate::calls::Calls;
 use crate::declaration::operations;
+use crate::submission::Source;
 
 operations! {
     /// List triggers with their last error
@@ -34,9 +36,10 @@ operations! {
 }
 
 /// Selects a trigger.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Args, Clone, Debug, Deserialize, JsonSchema)]
 pub struct Which {
     /// Name of the trigger.
+    #[arg(value_name = "NAME")]
     pub trigger: String,
 }
 

@@ -1,21 +1,24 @@
-//! The catalog of workflows, and the workflow in a request.
+//! The catalog of workflows.
 
 pub mod earlier;
+pub mod folders;
 pub(crate) mod guards;
 pub mod start;
 mod trigger_sites;
+pub mod views;
 
-use crate::views::{DeletedWorkflow, DeployedWorkflows, FileReport, Validation, Workflow, Workflows};
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::catalog_client::CatalogClient;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::Value;
 
+use self::views::validation::{FileReport, Validation};
+use self::views::{DeletedWorkflow, DeployedWorkflows, Workflow, Workflows};
 use crate::calls::Calls;
 use crate::declaration::operations;
+use crate::workflow_names::without_version;
 
 operations! {
     /// Deploy workflows, all or none; a `schedule` or `start` in them is created or changed
@@ -30,57 +33,6 @@ operations! {
     DELETE: Which => DeletedWorkflow = "workflow delete", CatalogDeleteWorkflow, Delete "/workflows/{namespace}/{name}", delete;
 }
 
-/// A workflow to run.
-#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct Source {
-    /// The workflow: a deployed one as `namespace/name` (its latest release) or `namespace/name:version`, or a definition as a
-    /// JSON object. A name needs the action `workflow.get`.
-    pub workflow: Value,
-    /// The definition as text, JSON or YAML, instead of `workflow`.
-    pub file: Option<String>,
-    /// The definition as it was read from a disk, instead of both. The site reports a file that is empty or no text.
-    #[serde(skip)]
-    pub bytes: Option<Vec<u8>>,
-}
-
-impl Source {
-    /// The deployed workflow `name`.
-    pub fn deployed(name: String) -> Self {
-        Self { workflow: Value::String(name), ..Self::default() }
-    }
-
-    /// The name of the deployed workflow, if the request has one instead of a definition.
-    pub fn name(&self) -> Option<&str> {
-        self.workflow.as_str().filter(|_| self.file.is_none())
-    }
-
-    /// The definition. Empty if the request names no workflow.
-    pub(super) async fn optional(self, calls: &Calls) -> Result<Vec<u8>, Error> {
-        match (self.workflow, self.file) {
-            (Value::Null, None) => Ok(self.bytes.unwrap_or_default()),
-            (Value::Null, Some(text)) => Ok(text.into_bytes()),
-            (Value::String(name), None) => {
-                let request = named(&name)?;
-                Ok(calls.fleet(CatalogClient::get_workflow, request).await?.file)
-            }
-            (definition @ Value::Object(_), None) => Ok(definition.to_string().into_bytes()),
-            (_, None) => Err(wrong("workflow: use `namespace/name`, or a definition as a JSON object")),
-            (_, Some(_)) => Err(wrong("use either `workflow` or `file`")),
-        }
-    }
-
-    /// The definition.
-    pub(super) async fn required(self, calls: &Calls) -> Result<Vec<u8>, Error> {
-        let (is_read, file) = (self.bytes.is_some(), self.optional(calls).await?);
-        if file.is_empty() && !is_read {
-            Err(wrong("name a deployed workflow in `workflow`, or send its text in `file`"))
-        } else {
-            Ok(file)
-        }
-    }
-}
-
 /// What the site reads in the file `workflow`, without deploying it.
 ///
 /// # Errors
@@ -91,11 +43,6 @@ pub async fn preview(calls: &Calls, workflow: Vec<u8>) -> Result<v1::ObjectPrevi
 
 fn wrong(message: impl Into<String>) -> Error {
     Error::new(ErrorKind::InvalidInput, message)
-}
-
-/// `namespace/name` of a workflow whose name may have a version.
-pub fn without_version(workflow: &str) -> &str {
-    workflow.split(':').next().unwrap_or_default()
 }
 
 /// The sorted names of the workflows that have these `versions`.
@@ -113,18 +60,6 @@ pub fn next_version<'a>(versions: impl Iterator<Item = &'a str>) -> String {
     };
     let [major, minor, patch] = versions.map(numbers).max().unwrap_or_default();
     format!("{major}.{minor}.{}", patch.saturating_add(1))
-}
-
-/// The request for the workflow called `namespace/name[:version]`, which jobs will run.
-fn named(text: &str) -> Result<v1::GetWorkflowRequest, Error> {
-    let refused = || wrong(format!("workflow: `{text}` is not `namespace/name` or `namespace/name:version`"));
-    let (namespace, rest) = text.split_once('/').ok_or_else(refused)?;
-    let (name, version) = rest.split_once(':').unwrap_or((rest, ""));
-    if namespace.is_empty() || name.is_empty() || rest.ends_with(':') {
-        return Err(refused());
-    }
-    let [namespace, name, version] = [namespace, name, version].map(str::to_owned);
-    Ok(v1::GetWorkflowRequest { namespace, name, version, confirmed: true })
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -217,17 +152,6 @@ async fn delete(calls: Calls, which: Which) -> Result<DeletedWorkflow, Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn version_of_a_workflow_is_optional() {
-        let parts = |text: &str| named(text).map(|request| (request.namespace, request.name, request.version));
-        let expected = |version: &str| ("a".to_owned(), "b".to_owned(), version.to_owned());
-        assert_eq!(parts("a/b").unwrap(), expected(""));
-        assert_eq!(parts("a/b:1.0.0").unwrap(), expected("1.0.0"));
-        for text in ["", "a", "/b", "a/", "a/b:"] {
-            assert_eq!(named(text).unwrap_err().kind, ErrorKind::InvalidInput, "{text}");
-        }
-    }
 
     #[test]
     fn next_version_follows_the_highest() {

@@ -9,7 +9,7 @@ use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
 use fleet_core::Error;
 use fleet_http_server::feed::{Feed, Kind};
-use fleet_operations::views::{Job, Task};
+use fleet_operations::jobs::views::{Job, Task};
 use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;

@@ -8,11 +8,12 @@ use std::time::Duration;
 use axum::body::Bytes;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use fleet_http_server::feed::{Feed, Kind};
-use fleet_operations::views;
+use fleet_operations::jobs::views::LogChunk;
 use fleet_protocol::output::Selection;
 use fleet_protocol::pages;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use fleet_protocol::text::job_id;
 use futures_util::StreamExt;
 use futures_util::stream::{self, BoxStream};
 use serde_json::{Value, json};
@@ -98,7 +99,7 @@ impl Reader {
         if has_ended {
             chunks.extend(followed.selection.missing_ends());
         }
-        let described = |chunk: &v1::LogChunk| log_event(&followed.job, json!(views::LogChunk::from(chunk)));
+        let described = |chunk: &v1::LogChunk| log_event(&followed.job, json!(LogChunk::from(chunk)));
         let mut events: Vec<Bytes> =
             chunks.iter().filter(|chunk| chunk.at_ms >= self.since_ms).map(described).collect();
         events.extend(unanswered.iter().map(|node| gap(&followed.job, node)));
@@ -136,7 +137,7 @@ impl Reader {
                     let calls = &self.calls;
                     for job in pages::jobs(request, |request| calls.fleet(FleetClient::list_jobs, request)).await?.jobs
                     {
-                        self.add(&views::job_id(&job.job_id).unwrap_or_default(), true)?;
+                        self.add(&job_id(&job.job_id).unwrap_or_default(), true)?;
                     }
                 }
                 Some(_) => return Err(too_many()),
@@ -167,7 +168,7 @@ fn gap(job: &str, node: &str) -> Bytes {
         at_ms: SystemClock.now().0,
         ..v1::LogChunk::default()
     };
-    let mut view = json!(views::LogChunk::from(&chunk));
+    let mut view = json!(LogChunk::from(&chunk));
     view["unanswered"] = json!(true);
     log_event(job, view)
 }

@@ -272,7 +272,7 @@ mod tests {
         assert!(states.len() > 30, "{}", states.len());
 
         for (place, _, member) in states {
-            assert!(member["x-extensible-enum"][1].is_string(), "{place} needs a type from `views::states`");
+            assert!(member["x-extensible-enum"][1].is_string(), "{place} needs a type declared with `states!`");
             assert!(member.get("enum").is_none(), "{place}: generated clients would refuse a later value");
         }
     }

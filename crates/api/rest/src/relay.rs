@@ -15,7 +15,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use fleet_core::{Error, ErrorKind};
 use fleet_http_server::session::{SESSION, cookie, is_same, protected, takes_cookies};
 use fleet_http_server::{Bounds, problem};
-use fleet_operations::views::Caller;
+use fleet_operations::accounts::views::Caller;
 use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use fleet_protocol::ui::{HOME, SIGN_OUT, is_page};

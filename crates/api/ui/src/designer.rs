@@ -29,15 +29,15 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use fleet_core::names::TEST_SUFFIX;
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::filter::Conditions;
 use fleet_operations::input::Text;
+use fleet_operations::jobs::filter::Conditions;
 use fleet_operations::{jobs, workflows};
 use fleet_workflow::explain::Code;
 use maud::html;
 use serde_json::{Value, json};
 
 use self::data::Data;
-use self::draft::{Draft, Origin};
+use self::draft::{EditedWorkflow, Origin};
 use self::preview::Results;
 use self::request::{Command, Request, Tab};
 use self::start::arrivals::Arrivals;
@@ -149,8 +149,8 @@ async fn update(visit: Visit, body: Body) -> Response {
 }
 
 /// The draft of `request` with its input, after the commands that only concern its start.
-async fn prepare(visit: &Visit, request: Request) -> Result<(Draft, Arrivals, publish::Outcome), Error> {
-    let mut draft = heavy::run(move || Draft::new(request)).await?;
+async fn prepare(visit: &Visit, request: Request) -> Result<(EditedWorkflow, Arrivals, publish::Outcome), Error> {
+    let mut draft = heavy::run(move || EditedWorkflow::new(request)).await?;
     let mut outcome = publish::Outcome::default();
     match &draft.request.command {
         Some(Command::Deploy { consent }) => {

@@ -31,7 +31,7 @@ mod triggers;
 mod users;
 mod variables;
 
-use fleet_operations::workflows::without_version;
+use fleet_operations::workflow_names::without_version;
 use maud::{Html, html};
 use serde_json::{Map, Value, json};
 

@@ -10,13 +10,12 @@ use axum::response::Response;
 use fleet_core::{Clock, Error, ErrorKind, site_clock};
 use fleet_http_server::Base;
 use fleet_http_server::session::CSRF;
-use fleet_operations::AnyOperation;
-use fleet_operations::Caller;
-use fleet_operations::status::STATUS;
-use fleet_operations::users::WHOAMI;
-use fleet_operations::views::states::SiteState;
-use fleet_operations::views::{self, Queues, Site, Status};
-use fleet_operations::{Calls, Declaration, Nothing, Operation, queues};
+use fleet_operations::accounts::users::WHOAMI;
+use fleet_operations::members::sites::views::{Site, SiteState};
+use fleet_operations::members::status::STATUS;
+use fleet_operations::members::status::views::Status;
+use fleet_operations::queues::views::Queues;
+use fleet_operations::{AnyOperation, Caller, Calls, Declaration, Nothing, Operation, accounts, queues};
 use maud::{Html, html};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
@@ -49,7 +48,7 @@ struct Inner {
     now_ms: u64,
     began: Instant,
     download: OnceLock<Download>,
-    person: OnceCell<Option<views::Caller>>,
+    person: OnceCell<Option<accounts::views::Caller>>,
 }
 
 /// A file that the visitor receives instead of the page.
@@ -148,7 +147,7 @@ impl Visit {
     }
 
     /// The name and the role of the visitor.
-    pub(crate) async fn caller(&self) -> Option<&views::Caller> {
+    pub(crate) async fn caller(&self) -> Option<&accounts::views::Caller> {
         let read = || Box::pin(async { self.in_time(WHOAMI.call(self.0.calls.clone(), Nothing {})).await.ok() });
         self.0.person.get_or_init(read).await.as_ref()
     }

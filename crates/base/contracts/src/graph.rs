@@ -8,6 +8,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::Value;
 
+/// The namespace whose jobs reach the graphs of all tenants. Rituals are in it.
+pub const ALL_TENANTS: &str = "default";
+
 /// Most bytes of a part of a graph's name, and of a tag.
 const NAME_BYTES_MAX: usize = 64;
 

@@ -126,7 +126,18 @@ pub struct Error {
     pub leader_hint: Option<String>,
     /// The job that already has the id, key or reference, for [`ErrorKind::Conflict`]. Boxed to keep every result small.
     pub job: Option<Box<JobId>>,
+    /// Whether the caller's credential was revoked, for [`ErrorKind::Unauthenticated`].
+    pub is_revoked: bool,
+    details: Option<Box<Details>>,
+}
+
+/// The rarely used parts of an [`Error`]. They are boxed to keep every result small.
+#[derive(Debug, Default)]
+struct Details {
+    /// The operation that the message names before its reason.
+    operation: Option<&'static str>,
     source: Option<Box<dyn std::error::Error + Send + Sync>>,
+    next_step_without_flags: Option<String>,
 }
 
 impl Error {
@@ -139,7 +150,8 @@ impl Error {
             retry_after: None,
             leader_hint: None,
             job: None,
-            source: None,
+            is_revoked: false,
+            details: None,
         }
     }
 
@@ -159,13 +171,50 @@ impl Error {
     #[must_use]
     pub fn with_next_step(mut self, next_step: impl Into<String>) -> Self {
         self.next_step = Some(next_step.into());
+        if let Some(details) = &mut self.details {
+            details.next_step_without_flags = None;
+        }
         self
+    }
+
+    /// Puts `operation` in front of the message. A caller whose own operation includes it can still get the [`Self::reason`].
+    #[must_use]
+    pub fn in_operation(mut self, operation: &'static str) -> Self {
+        self.message = format!("{operation}: {}", self.message);
+        self.details.get_or_insert_default().operation = Some(operation);
+        self
+    }
+
+    /// The message without the operation that [`Self::in_operation`] has added.
+    pub fn reason(&self) -> &str {
+        let operation = self.details.as_ref().and_then(|details| details.operation);
+        let reason = operation.and_then(|operation| self.message.strip_prefix(operation)?.strip_prefix(": "));
+        reason.unwrap_or(&self.message)
+    }
+
+    /// Adds another form of the next step for callers without a command line. A step needs it if it names a flag that no
+    /// parameter replaces, such as `--endpoint`.
+    #[must_use]
+    pub fn with_next_step_without_flags(mut self, next_step: impl Into<String>) -> Self {
+        self.details.get_or_insert_default().next_step_without_flags = Some(next_step.into());
+        self
+    }
+
+    /// The form of the next step for callers without a command line, if it has one of its own.
+    pub fn next_step_without_flags(&self) -> Option<&str> {
+        self.details.as_ref()?.next_step_without_flags.as_deref()
+    }
+
+    /// Marks the caller's credential as revoked.
+    #[must_use]
+    pub fn revoked(self) -> Self {
+        Self { is_revoked: true, ..self }
     }
 
     /// Adds the cause for the log.
     #[must_use]
     pub fn with_source(mut self, source: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> Self {
-        self.source = Some(source.into());
+        self.details.get_or_insert_default().source = Some(source.into());
         self
     }
 
@@ -199,7 +248,7 @@ impl fmt::Display for Error {
 
 impl std::error::Error for Error {
     fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        self.source.as_deref().map(|source| source as &(dyn std::error::Error + 'static))
+        self.details.as_ref()?.source.as_deref().map(|source| source as &(dyn std::error::Error + 'static))
     }
 }
 

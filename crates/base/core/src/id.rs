@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -131,7 +132,7 @@ impl Digest {
 
 impl fmt::Display for Digest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+        HEXLOWER.encode_write(&self.0, f)
     }
 }
 
@@ -174,8 +175,20 @@ impl fmt::Display for SiteName {
     }
 }
 
+/// A text that is no [`SiteName`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("`{0}` is not a site name: use 1 to 63 of a-z, 0-9 and -, not starting or ending with -")]
+pub struct InvalidSiteName(String);
+
+/// The message, for callers that only show it.
+impl From<InvalidSiteName> for String {
+    fn from(error: InvalidSiteName) -> Self {
+        error.to_string()
+    }
+}
+
 impl FromStr for SiteName {
-    type Err = String;
+    type Err = InvalidSiteName;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         Self::try_from(text.to_owned())
@@ -183,14 +196,10 @@ impl FromStr for SiteName {
 }
 
 impl TryFrom<String> for SiteName {
-    type Error = String;
+    type Error = InvalidSiteName;
 
     fn try_from(text: String) -> Result<Self, Self::Error> {
-        if is_dns_label(&text) {
-            Ok(Self(text))
-        } else {
-            Err(format!("`{text}` is not a site name: use 1 to 63 of a-z, 0-9 and -, not starting or ending with -"))
-        }
+        if is_dns_label(&text) { Ok(Self(text)) } else { Err(InvalidSiteName(text)) }
     }
 }
 
@@ -207,6 +216,23 @@ pub fn is_dns_label(text: &str) -> bool {
         && bytes.iter().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || *byte == b'-')
         && bytes[0] != b'-'
         && bytes[bytes.len() - 1] != b'-'
+}
+
+/// Name of a workflow, from its document.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct WorkflowName {
+    /// `document.namespace`.
+    pub namespace: String,
+    /// `document.name`.
+    pub name: String,
+    /// `document.version`.
+    pub version: String,
+}
+
+impl fmt::Display for WorkflowName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}:{}", self.namespace, self.name, self.version)
+    }
 }
 
 #[cfg(test)]

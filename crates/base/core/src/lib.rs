@@ -28,7 +28,7 @@ pub mod wildcard;
 
 pub use error::{Error, ErrorKind};
 pub use fence::Fence;
-pub use id::{Digest, FleetId, GroupId, JobId, NodeId, SiteName};
+pub use id::{Digest, FleetId, GroupId, InvalidSiteName, JobId, NodeId, SiteName, WorkflowName};
 pub use job_rules::JobRules;
 pub use session::SessionId;
 pub use site_clock::site_clock;

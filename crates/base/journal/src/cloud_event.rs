@@ -49,22 +49,22 @@ impl CloudEvent {
     ///
     /// # Errors
     /// The first invalid attribute, or the problem of the whole event.
-    pub fn new(mut members: Map<String, Value>) -> Result<Self, String> {
+    pub fn new(mut members: Map<String, Value>) -> Result<Self, EventError> {
         // An attribute that is `null` is not set. Data may be `null`.
         members.retain(|name, value| name == "data" || !value.is_null());
         for name in ["specversion", "id", "source", "type"] {
             if !members.contains_key(name) {
-                return Err(format!("`{name}` is missing"));
+                return Err(EventError::Missing(name));
             }
         }
         members.iter().try_for_each(|(name, value)| check(name, value))?;
         if members.contains_key("data") && members.contains_key("data_base64") {
-            return Err("an event has `data` or `data_base64`, not both".to_owned());
+            return Err(EventError::TwoKindsOfData);
         }
         let event = Self(members);
-        let bytes = serde_json::to_vec(&event.0).map_err(|error| error.to_string())?.len();
+        let bytes = serde_json::to_vec(&event.0).map_err(|error| EventError::NotJson(error.to_string()))?.len();
         if bytes > EVENT_BYTES_MAX {
-            return Err(format!("the event has {bytes} bytes as JSON, at most {EVENT_BYTES_MAX} are taken"));
+            return Err(EventError::TooLarge(bytes));
         }
         Ok(event)
     }
@@ -106,46 +106,97 @@ impl CloudEvent {
     }
 }
 
+/// Why some members are no event.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum EventError {
+    /// This attribute is required.
+    #[error("`{0}` is missing")]
+    Missing(&'static str),
+    /// This name has other characters.
+    #[error("`{0}` is no name for an attribute: it has lower-case letters and digits only")]
+    InvalidName(String),
+    /// This standard attribute has another type.
+    #[error("`{0}` must be text")]
+    NotText(String),
+    /// This additional attribute has another type.
+    #[error("`{0}` must be text, true, false or a whole number of 32 bits")]
+    InvalidExtension(String),
+    /// This attribute has no text.
+    #[error("`{0}` is empty")]
+    Empty(String),
+    /// This attribute has white space.
+    #[error("`{0}` is not a URI")]
+    NotUri(String),
+    /// This attribute cannot be sent as a header.
+    #[error("`{0}` has control characters in it")]
+    ControlCharacters(String),
+    /// It follows this other version of the specification.
+    #[error("`specversion` is `{0}`; {SPEC_VERSION} is known")]
+    UnknownVersion(String),
+    /// Its time is this text.
+    #[error("`time` is `{0}`, not an RFC 3339 time such as 2026-01-31T12:00:00Z")]
+    InvalidTime(String),
+    /// Its type has this many bytes.
+    #[error("`type` has {0} bytes, at most {EVENT_TYPE_BYTES_MAX} are taken")]
+    LongType(usize),
+    /// It has data in both forms.
+    #[error("an event has `data` or `data_base64`, not both")]
+    TwoKindsOfData,
+    /// Its binary data cannot be decoded.
+    #[error("`data_base64` is not Base64")]
+    NotBase64,
+    /// Its data is above the limit of depth.
+    #[error("`data` is nested deeper than {} levels", VALUE_DEPTH_MAX - 1)]
+    TooDeep,
+    /// It has this many bytes.
+    #[error("the event has {0} bytes as JSON, at most {EVENT_BYTES_MAX} are taken")]
+    TooLarge(usize),
+    /// It cannot be written as JSON, for this reason.
+    #[error("{0}")]
+    NotJson(String),
+}
+
+/// The message, for callers that only show it.
+impl From<EventError> for String {
+    fn from(error: EventError) -> Self {
+        error.to_string()
+    }
+}
+
 /// Checks a member of an event.
-fn check(name: &str, value: &Value) -> Result<(), String> {
+fn check(name: &str, value: &Value) -> Result<(), EventError> {
     match (name, value) {
-        ("data", _) if depth(value) >= VALUE_DEPTH_MAX => {
-            Err(format!("`data` is nested deeper than {} levels", VALUE_DEPTH_MAX - 1))
-        }
+        ("data", _) if depth(value) >= VALUE_DEPTH_MAX => Err(EventError::TooDeep),
         ("data", _) => Ok(()),
         ("data_base64", Value::String(text)) if is_base64(text) => Ok(()),
-        ("data_base64", _) => Err("`data_base64` is not Base64".to_owned()),
+        ("data_base64", _) => Err(EventError::NotBase64),
         (name, Value::String(text)) if TEXTS.contains(&name) => check_text(name, text),
-        (name, _) if TEXTS.contains(&name) => Err(format!("`{name}` must be text")),
+        (name, _) if TEXTS.contains(&name) => Err(EventError::NotText(name.to_owned())),
         (name, _)
             if name.is_empty() || !name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit()) =>
         {
-            Err(format!("`{name}` is no name for an attribute: it has lower-case letters and digits only"))
+            Err(EventError::InvalidName(name.to_owned()))
         }
         (name, Value::String(text)) => no_controls(name, text),
         (_, Value::Bool(_)) => Ok(()),
         (_, Value::Number(number)) if number.as_i64().is_some_and(|whole| i32::try_from(whole).is_ok()) => Ok(()),
-        (name, _) => Err(format!("`{name}` must be text, true, false or a whole number of 32 bits")),
+        (name, _) => Err(EventError::InvalidExtension(name.to_owned())),
     }
 }
 
-fn check_text(name: &str, text: &str) -> Result<(), String> {
+fn check_text(name: &str, text: &str) -> Result<(), EventError> {
     match name {
-        _ if text.is_empty() => Err(format!("`{name}` is empty")),
-        "specversion" if text != SPEC_VERSION => Err(format!("`specversion` is `{text}`; {SPEC_VERSION} is known")),
-        "time" if text.parse::<jiff::Timestamp>().is_err() => {
-            Err(format!("`time` is `{text}`, not an RFC 3339 time such as 2026-01-31T12:00:00Z"))
-        }
-        "type" if text.len() > EVENT_TYPE_BYTES_MAX => {
-            Err(format!("`type` has {} bytes, at most {EVENT_TYPE_BYTES_MAX} are taken", text.len()))
-        }
-        "source" | "dataschema" if text.contains(char::is_whitespace) => Err(format!("`{name}` is not a URI")),
+        _ if text.is_empty() => Err(EventError::Empty(name.to_owned())),
+        "specversion" if text != SPEC_VERSION => Err(EventError::UnknownVersion(text.to_owned())),
+        "time" if text.parse::<jiff::Timestamp>().is_err() => Err(EventError::InvalidTime(text.to_owned())),
+        "type" if text.len() > EVENT_TYPE_BYTES_MAX => Err(EventError::LongType(text.len())),
+        "source" | "dataschema" if text.contains(char::is_whitespace) => Err(EventError::NotUri(name.to_owned())),
         _ => no_controls(name, text),
     }
 }
 
-fn no_controls(name: &str, text: &str) -> Result<(), String> {
-    if text.contains(char::is_control) { Err(format!("`{name}` has control characters in it")) } else { Ok(()) }
+fn no_controls(name: &str, text: &str) -> Result<(), EventError> {
+    if text.contains(char::is_control) { Err(EventError::ControlCharacters(name.to_owned())) } else { Ok(()) }
 }
 
 fn is_base64(text: &str) -> bool {
@@ -166,7 +217,7 @@ mod tests {
         for (name, value) in more.as_object().expect("members") {
             members[name] = value.clone();
         }
-        CloudEvent::new(members.as_object().expect("an object").clone())
+        CloudEvent::new(members.as_object().expect("an object").clone()).map_err(String::from)
     }
 
     #[test]

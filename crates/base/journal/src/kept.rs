@@ -45,7 +45,7 @@ pub struct KeptStep {
     pub choice: Option<Choice>,
 }
 
-/// What became of a request.
+/// How a request of the ended job has ended. This decides what an equal request of the new job does.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum Fate {

@@ -8,7 +8,7 @@ use crate::platform::system;
 pub use crate::platform::system::Writers;
 
 /// How long another program may keep a file open before that is an error. Virus scanners open each new file for a moment.
-const IN_USE_PATIENCE: Duration = Duration::from_secs(2);
+const IN_USE_WAIT_MAX: Duration = Duration::from_secs(2);
 const IN_USE_PAUSE: Duration = Duration::from_millis(50);
 
 /// Used and free bytes.
@@ -91,7 +91,7 @@ pub fn when_free<T>(paths: &[&Path], mut operation: impl FnMut() -> io::Result<T
             }
             done => return done,
         }
-        if start.elapsed() > IN_USE_PATIENCE {
+        if start.elapsed() > IN_USE_WAIT_MAX {
             let reason = "another program has the file open; close it there";
             return Err(io::Error::new(io::ErrorKind::ResourceBusy, reason));
         }

@@ -1,8 +1,8 @@
-//! Generates the client and the server of each service, as thin wrappers of `src/rpc.rs`.
+//! Generates the client of each service and the descriptions of its methods, as thin wrappers of `src/rpc.rs`.
 
 use prost_build::{Method, Service, ServiceGenerator};
 
-/// Writes the modules `NAME_client` and `NAME_server`, and the methods of the client that repeats calls.
+/// Writes the modules `NAME_client` and `NAME_rpc`, and the methods of the client that repeats calls.
 pub(crate) struct Generator;
 
 impl ServiceGenerator for Generator {
@@ -83,50 +83,41 @@ fn wrapper(service: &Service, method: &Method) -> Option<String> {
 }
 
 fn server(service: &Service) -> String {
-    let (name, module, full_name) = (&service.name, snake_case(&service.name), full_name(service));
-    let methods: String = service.methods.iter().map(server_method).collect();
-    let route = |method: &Method| {
-        let (path, kind, name) = (path(service, method), kind(method), &method.name);
-        format!("{path:?} => call.{kind}(self, |service, request| service.{name}(request)),\n")
-    };
-    let routes: String = service.methods.iter().map(route).collect();
+    let module = snake_case(&service.name);
+    let full_name = full_name(service);
+    let methods: String = service.methods.iter().map(|method| server_method(service, method)).collect();
     format!(
-        "pub mod {module}_server {{
-            use std::sync::Arc;
+        "pub mod {module}_rpc {{
             use crate::rpc;
 
             pub const SERVICE_NAME: &str = {full_name:?};
 
-            #[tonic::async_trait]
-            pub trait {name}: Send + Sync + 'static {{ {methods} }}
-
-            pub type {name}Server = rpc::Server<dyn {name}>;
-
-            impl {name}Server {{
-                pub fn new(service: impl {name}) -> Self {{ Self::from_arc(Arc::new(service)) }}
-                pub fn from_arc(service: Arc<dyn {name}>) -> Self {{ Self::of(service) }}
-            }}
-
-            impl rpc::Routes for dyn {name} {{
-                const NAME: &'static str = SERVICE_NAME;
-
-                fn route(self: Arc<Self>, call: rpc::Call) -> rpc::Responding {{
-                    match call.path() {{ {routes} _ => rpc::Call::unknown() }}
-                }}
-            }}
-        }}\n"
+            {methods}
+        }}
+"
     )
 }
 
-fn server_method(method: &Method) -> String {
-    let (input, output) = (rust_path(&method.input_type), rust_path(&method.output_type));
+/// The description of `method` for its handler. It is a static, so only this crate compiles the encoding of the messages.
+fn server_method(service: &Service, method: &Method) -> String {
+    let input = rust_path(&method.input_type);
+    let output = rust_path(&method.output_type);
     let input = if method.client_streaming { format!("tonic::Streaming<{input}>") } else { input };
     let output = if method.server_streaming { format!("rpc::Messages<{output}>") } else { output };
-    let (docs, name) = (docs(method), &method.name);
-    format!(
-        "{docs} async fn {name}(&self, request: tonic::Request<{input}>)
-            -> Result<tonic::Response<{output}>, tonic::Status>;\n"
-    )
+
+    let docs = docs(method);
+    let name = method.name.to_uppercase();
+    let variant = format!("crate::methods::Method::{}{}", service.proto_name, method.proto_name);
+    match kind(method) {
+        "unary" => format!(
+            "{docs} pub static {name}: rpc::Unary<{input}, {output}> = rpc::Unary::new({variant});
+"
+        ),
+        kind => format!(
+            "{docs} pub static {name}: rpc::Rpc<{input}, {output}> = rpc::Rpc::new({variant}, rpc::Call::{kind});
+"
+        ),
+    }
 }
 
 /// The function of `rpc::Client` and `rpc::Call` for this method.
@@ -147,10 +138,6 @@ fn docs(method: &Method) -> String {
 
 fn full_name(service: &Service) -> String {
     crate::service_name(&service.package, &service.proto_name)
-}
-
-fn path(service: &Service, method: &Method) -> String {
-    crate::method_path(&full_name(service), &method.proto_name)
 }
 
 /// The path of a message from inside a generated module.

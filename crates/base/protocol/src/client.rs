@@ -92,18 +92,18 @@ pub const SHARED_COUNTS_HEADER: &str = "fleet-shared-counts";
 /// A client of the fleet. Cheap to clone; clones share connections.
 #[derive(Clone)]
 pub struct FleetConnection {
-    shared: Arc<Shared>,
+    shared: Arc<EndpointPool>,
     /// The site that must handle calls. None means the site of the called node.
     site: Option<AsciiMetadataValue>,
     /// How long a call is retried while all endpoints refuse connections.
     refused_max: Duration,
     /// The additional time of a call that only reads, once a node has taken it and is slow.
-    read_patience: Duration,
+    read_extension: Duration,
     deadline: Duration,
     try_timeout: Duration,
 }
 
-struct Shared {
+struct EndpointPool {
     endpoints: Vec<String>,
     /// Position of the endpoint that last responded.
     preferred: AtomicUsize,
@@ -131,7 +131,7 @@ impl FleetConnection {
             .into_iter()
             .find(|list| !list.is_empty())
             .unwrap_or_default();
-        let shared = Shared {
+        let shared = EndpointPool {
             endpoints,
             preferred: AtomicUsize::new(0),
             connector: Connector::new(tls, ALPN_CLIENT, Established::FirstByte)?,
@@ -146,7 +146,7 @@ impl FleetConnection {
             shared: Arc::new(shared),
             site: None,
             refused_max: Duration::MAX,
-            read_patience: Duration::ZERO,
+            read_extension: Duration::ZERO,
             deadline,
             try_timeout,
         })
@@ -158,7 +158,7 @@ impl FleetConnection {
     /// `InvalidInput` if `site` is not a valid name.
     pub fn at_site(&self, site: &str) -> Result<Self, Error> {
         let wrong = |problem: String| Error::new(ErrorKind::InvalidInput, problem);
-        let name = site.parse::<SiteName>().map_err(wrong)?;
+        let name = site.parse::<SiteName>().map_err(|error| wrong(error.to_string()))?;
         let value = AsciiMetadataValue::try_from(name.as_str())
             .map_err(|_| wrong(format!("`{name}` is not a valid site name")))?;
         Ok(Self { site: Some(value), ..self.clone() })
@@ -172,11 +172,11 @@ impl FleetConnection {
     }
 
     /// The same client, which waits for an overloaded node. If a node is too slow for a call that only reads, its deadline is
-    /// extended once by `read_patience`, and each endpoint gets an equal share of the remaining time for its attempt. An
+    /// extended once by `read_extension`, and each endpoint gets an equal share of the remaining time for its attempt. An
     /// address without a node is still noticed within the normal deadline.
     #[must_use]
-    pub fn with_read_patience(&self, read_patience: Duration) -> Self {
-        Self { read_patience, ..self.clone() }
+    pub fn with_read_extension(&self, read_extension: Duration) -> Self {
+        Self { read_extension, ..self.clone() }
     }
 
     /// The same client for calls that write many log entries, such as a retry that copies a journal. Each attempt begins that
@@ -291,7 +291,7 @@ impl FleetConnection {
     }
 }
 
-impl Shared {
+impl EndpointPool {
     /// A connected channel to `address`. Later calls use it again. `None` if its node is below the floor.
     async fn channel(&self, address: &str, timeout: Duration) -> Result<Option<Channel>, Error> {
         if let Some(channel) = self.channels.lock().get(address) {

@@ -37,7 +37,8 @@ pub const PARAMETERS: &[(&str, &str)] = &[
     ("include-existing", "includeExisting"), ("cooldown", "cooldownMs"), ("partial", "partial"), ("per-hour", "perHour"),
 ];
 
-/// Phrases about flags without a parameter, and their replacements.
+/// Phrases about flags without a parameter, and their replacements. They serve errors without
+/// [`Error::next_step_without_flags`], such as those from a node of release 0.5.0.
 const PHRASES: &[(&str, &str)] = &[
     (", given with `--endpoint`", ""),
     (", with `--endpoint`", ""),
@@ -50,7 +51,8 @@ const PHRASES: &[(&str, &str)] = &[
 /// `error` with the names of parameters in place of flags.
 pub fn without_flags(mut error: Error) -> Error {
     error.message = rewritten(&error.message);
-    error.next_step = error.next_step.as_deref().map(rewritten);
+    let next_step = error.next_step.as_deref().map(|own| error.next_step_without_flags().unwrap_or(own));
+    error.next_step = next_step.map(rewritten);
     error
 }
 
@@ -81,13 +83,13 @@ mod tests {
 
     /// The crates whose errors reach the callers of a node.
     const SERVERS: [&str; 9] = [
-        "api/grpc-server",
+        "api/gateway",
         "api/listener",
         "api/operations",
         "cluster",
         "language/workflow/src/machine",
         "node",
-        "ops",
+        "features",
         "site",
         "work/job-runtime",
     ];

@@ -7,6 +7,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use data_encoding::HEXLOWER;
 use fleet_core::{Error, ErrorKind, FleetId, NodeId, Timestamp};
 use rustls_pki_types::CertificateDer;
 use uuid::Uuid;
@@ -111,7 +112,7 @@ impl CertificateFacts {
 
 /// The serial number of a certificate, lower-case hexadecimal.
 pub(crate) fn serial(certificate: &X509Certificate<'_>) -> String {
-    certificate.raw_serial().iter().map(|byte| format!("{byte:02x}")).collect()
+    HEXLOWER.encode(certificate.raw_serial())
 }
 
 /// The contents of a fleet's root certificate, not verified.

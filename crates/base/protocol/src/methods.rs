@@ -41,7 +41,7 @@ pub enum Scoping {
     Refused,
     /// Everything: it has no data of a namespace or queue.
     Shared,
-    /// Call it for objects in the scope. `grpc-server/scoped` has the checks.
+    /// Call it for objects in the scope. Its feature registers the check with the handler.
     ByObject,
 }
 

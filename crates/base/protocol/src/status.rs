@@ -1,8 +1,8 @@
 //! Maps errors to gRPC statuses and back, and error kinds to HTTP statuses. The kind itself defines whether a retry can
 //! help.
 //!
-//! Invariants: an error that is sent as a [`Status`] keeps its kind, message, next step, delay, leader hint and job. Its
-//! causes are not sent.
+//! Invariants: an error that is sent as a [`Status`] keeps its kind, message, next step, delay, leader hint, job and the
+//! mark of a revoked credential. Its causes are not sent.
 
 use std::io;
 use std::sync::Arc;
@@ -18,6 +18,10 @@ use tonic::{Code, Status};
 const KIND: &str = "fleet-kind";
 /// The next step for the user, UTF-8.
 const NEXT_STEP: &str = "fleet-next-step-bin";
+/// The next step for a caller without a command line, UTF-8.
+const NEXT_STEP_WITHOUT_FLAGS: &str = "fleet-next-step-without-flags-bin";
+/// Present if the credential of the caller was revoked.
+const REVOKED: &str = "fleet-revoked";
 /// Retry delay in milliseconds.
 const RETRY_AFTER_MS: &str = "fleet-retry-after-ms";
 /// `host:port` of the leader.
@@ -86,6 +90,12 @@ pub fn status_of(error: &Error) -> Status {
     if let Some(next_step) = &error.next_step {
         metadata.insert_bin(NEXT_STEP, MetadataValue::from_bytes(next_step.as_bytes()));
     }
+    if let Some(next_step) = error.next_step_without_flags() {
+        metadata.insert_bin(NEXT_STEP_WITHOUT_FLAGS, MetadataValue::from_bytes(next_step.as_bytes()));
+    }
+    if error.is_revoked {
+        metadata.insert(REVOKED, MetadataValue::from_static("true"));
+    }
     if let Some(delay) = error.retry_after {
         let delay_ms = u64::try_from(delay.as_millis()).unwrap_or(u64::MAX);
         metadata.insert(RETRY_AFTER_MS, MetadataValue::from(delay_ms));
@@ -120,10 +130,13 @@ pub fn error_of(status: &Status) -> Error {
     let kind = text(metadata, KIND).and_then(ErrorKind::from_name).unwrap_or_else(|| kind_of_foreign(status));
     let message = if status.message().is_empty() { status.code().description() } else { status.message() };
     let mut error = Error::new(kind, message);
-    error.next_step = metadata
-        .get_bin(NEXT_STEP)
-        .and_then(|value| value.to_bytes().ok())
-        .and_then(|bytes| String::from_utf8(bytes.to_vec()).ok());
+    error.next_step = unicode_text(metadata, NEXT_STEP);
+    if let Some(next_step) = unicode_text(metadata, NEXT_STEP_WITHOUT_FLAGS) {
+        error = error.with_next_step_without_flags(next_step);
+    }
+    // A node of release 0.5.0 tells it only in its message.
+    let says_revoked = kind == ErrorKind::Unauthenticated && message.ends_with("was revoked");
+    error.is_revoked = metadata.contains_key(REVOKED) || says_revoked;
     error.retry_after =
         text(metadata, RETRY_AFTER_MS).and_then(|delay_ms| delay_ms.parse().ok()).map(Duration::from_millis);
     error.leader_hint = text(metadata, LEADER).map(str::to_owned);
@@ -156,7 +169,11 @@ pub fn copy(error: &Error) -> Error {
     copy.retry_after = error.retry_after;
     copy.leader_hint.clone_from(&error.leader_hint);
     copy.job.clone_from(&error.job);
-    copy
+    copy.is_revoked = error.is_revoked;
+    match error.next_step_without_flags() {
+        Some(next_step) => copy.with_next_step_without_flags(next_step),
+        None => copy,
+    }
 }
 
 /// A Fleet error, or a timeout on this side, among the causes of `status`.
@@ -190,6 +207,11 @@ fn with_cause_text(error: &Error) -> Error {
 
 fn text<'a>(metadata: &'a MetadataMap, key: &str) -> Option<&'a str> {
     metadata.get(key).and_then(|value| value.to_str().ok())
+}
+
+fn unicode_text(metadata: &MetadataMap, key: &str) -> Option<String> {
+    let bytes = metadata.get_bin(key)?.to_bytes().ok()?;
+    String::from_utf8(bytes.to_vec()).ok()
 }
 
 fn bounded(message: &str) -> String {
@@ -298,5 +320,23 @@ mod tests {
         let read = error_of(&Status::from_error(Box::new(Transport(ours))));
         assert_eq!((read.kind, read.message.as_str()), (ErrorKind::Unauthenticated, "verify the node"));
         assert_eq!(read.next_step.as_deref(), Some("Copy the credential."));
+    }
+
+    #[test]
+    fn revocation_and_step_without_flags_reach_the_caller() {
+        let sent = Error::new(ErrorKind::Unauthenticated, "no entry")
+            .with_next_step("Use `--endpoint`.")
+            .with_next_step_without_flags("Call another node.")
+            .revoked();
+        for received in [error_of(&status_of(&sent)), copy(&sent)] {
+            assert!(received.is_revoked);
+            assert_eq!(received.next_step_without_flags(), Some("Call another node."));
+        }
+    }
+
+    #[test]
+    fn previous_release_tells_a_revocation_in_its_message() {
+        assert!(error_of(&Status::unauthenticated("the API key was revoked")).is_revoked);
+        assert!(!error_of(&Status::unauthenticated("the API key has expired")).is_revoked);
     }
 }

@@ -372,7 +372,8 @@ pub fn error_of_tls(address: &str, error: &rustls::Error) -> Error {
                 .with_next_step(OWN_EXPIRED_ADVICE)
         }
         rustls::Error::AlertReceived(Alert::CertificateRevoked) => {
-            denied(format!("the node at {address} refused our certificate: it was revoked")).with_source(error.clone())
+            let message = format!("the node at {address} refused our certificate: it was revoked");
+            denied(message).revoked().with_source(error.clone())
         }
         rustls::Error::AlertReceived(Alert::CertificateRequired) => {
             denied(format!("the node at {address} requires a certificate"))

@@ -26,24 +26,42 @@ pub struct Area {
     pub columns: RangeInclusive<u32>,
 }
 
+/// Why there is no such [`Position`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum PositionError {
+    /// This text is no address of a cell.
+    #[error("`{0}` is not a cell; give one such as B2")]
+    NotCell(String),
+    /// It would lie beyond the last row or column.
+    #[error("a sheet has at most {ROWS_MAX} rows and {COLUMNS_MAX} columns")]
+    OutsideSheet,
+}
+
+/// The message, for callers that only show it.
+impl From<PositionError> for String {
+    fn from(error: PositionError) -> Self {
+        error.to_string()
+    }
+}
+
 impl Position {
     /// The cell A1.
     pub const FIRST: Self = Self { row: 1, column: 1 };
 
     /// Reads an address such as `B2`.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    pub fn parse(text: &str) -> Result<Self, PositionError> {
         match corner(text) {
             Some((Some(column), Some(row))) => Ok(Self { row, column }),
-            _ => Err(format!("`{text}` is not a cell; give one such as B2")),
+            _ => Err(PositionError::NotCell(text.to_owned())),
         }
     }
 
     /// The cell so many rows down and columns to the right.
-    pub fn moved(self, rows: usize, columns: usize) -> Result<Self, String> {
+    pub fn moved(self, rows: usize, columns: usize) -> Result<Self, PositionError> {
         let add = |start: u32, count, max| u32::try_from(start as usize + count).ok().filter(|sum| *sum <= max);
         match (add(self.row, rows, ROWS_MAX), add(self.column, columns, COLUMNS_MAX)) {
             (Some(row), Some(column)) => Ok(Self { row, column }),
-            _ => Err(format!("a sheet has at most {ROWS_MAX} rows and {COLUMNS_MAX} columns")),
+            _ => Err(PositionError::OutsideSheet),
         }
     }
 }

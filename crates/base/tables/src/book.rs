@@ -15,8 +15,8 @@ use std::borrow::Cow;
 use std::io::Cursor;
 
 use calamine::{
-    Data, DataRef, Dimensions, Ods, Range, Reader, Sheet, SheetType, SheetVisible, Xls, XlsError, XlsOptions, Xlsb,
-    Xlsx, XlsxError,
+    Data, DataRef, DataType, Dimensions, Ods, Range, Reader, Sheet, SheetType, SheetVisible, Xls, XlsError, XlsOptions,
+    Xlsb, Xlsx, XlsxError,
 };
 
 use crate::area::{Area, Position};
@@ -37,8 +37,8 @@ pub(crate) struct Book<'a>(Kind<'a>);
 enum Kind<'a> {
     Xlsx(Xlsx<File<'a>>, Cow<'a, [u8]>),
     Xlsb(Xlsb<File<'a>>),
+    Xls(Xls<File<'a>>, Vec<xls::Survey>),
     /// With the layout of each sheet.
-    Xls(Xls<File<'a>>, Vec<Layout>),
     Ods(Ods<File<'a>>, Vec<Layout>),
 }
 
@@ -76,11 +76,11 @@ impl<'a> Book<'a> {
     }
 
     fn open_compound(bytes: &'a [u8], budget: Budget) -> Result<Self, Error> {
-        let layouts = xls::survey(bytes, budget)?;
+        let surveys = xls::survey(bytes, budget)?;
         let mut options = XlsOptions::default();
         options.max_cells = budget.cells_max;
         match Xls::new_with_options(Cursor::new(bytes.into()), options) {
-            Ok(book) => Ok(Self(Kind::Xls(book, layouts))),
+            Ok(book) => Ok(Self(Kind::Xls(book, surveys))),
             Err(XlsError::CellLimitExceeded { .. }) => Err(budget.too_many_cells()),
             Err(XlsError::Password) => Err(encrypted()),
             Err(_) if matches!(Xlsx::new(Cursor::new(bytes)), Err(XlsxError::Password)) => Err(encrypted()),
@@ -102,9 +102,6 @@ impl<'a> Book<'a> {
     pub(crate) fn read(&mut self, index: usize, grid: &mut Grid<'_>) -> Result<(), Error> {
         let name = &self.sheets().get(index).ok_or_else(|| unreadable("it has no sheet"))?.name.clone();
         let Options { fill_merged, leading_zeros, skip_hidden_rows, .. } = *grid.options;
-        if leading_zeros && !matches!(self.0, Kind::Xlsx(..)) {
-            return Err(Error::invalid("leading zeros can be read only from xlsx and xlsm files; save it as xlsx"));
-        }
         match &mut self.0 {
             Kind::Xlsx(book, bytes) => xlsx::read(book, bytes, name, grid),
             Kind::Xlsb(_) if skip_hidden_rows => {
@@ -122,14 +119,20 @@ impl<'a> Book<'a> {
                 }
                 Ok(())
             }
-            Kind::Xls(book, layouts) => {
-                grid.layout = layouts.get_mut(index).map(std::mem::take).unwrap_or_default();
+            Kind::Xls(book, surveys) => {
+                let survey = surveys.get(index);
+                grid.layout = survey.map(|survey| survey.layout.clone()).unwrap_or_default();
                 grid.layout.merged = areas(book.merge_cells_by_sheet_name(name).map_err(Error::damaged)?);
-                add_range(&book.worksheet_range(name).map_err(Error::damaged)?, grid, xls::repaired)
+                let convert = |position, data: &Data| {
+                    let mask = survey.filter(|_| leading_zeros).and_then(|survey| survey.masks.get(&position));
+                    let number = data.get_float().or_else(|| data.get_int().map(|whole| whole as f64));
+                    mask.and_then(|mask| mask.apply(number?)).map_or_else(|| xls::repaired(data), Data::String)
+                };
+                add_range(&book.worksheet_range(name).map_err(Error::damaged)?, grid, convert)
             }
             Kind::Ods(book, layouts) => {
-                grid.layout = layouts.get_mut(index).map(std::mem::take).unwrap_or_default();
-                add_range(&book.worksheet_range(name).map_err(Error::damaged)?, grid, Data::clone)
+                grid.layout = layouts.get(index).cloned().unwrap_or_default();
+                add_range(&book.worksheet_range(name).map_err(Error::damaged)?, grid, |_, data| data.clone())
             }
         }
     }
@@ -144,10 +147,11 @@ impl<'a> Book<'a> {
     }
 }
 
-fn add_range(range: &Range<Data>, grid: &mut Grid<'_>, convert: fn(&Data) -> Data) -> Result<(), Error> {
+fn add_range(range: &Range<Data>, grid: &mut Grid<'_>, convert: impl Fn(Position, &Data) -> Data) -> Result<(), Error> {
     let (top, left) = range.start().unwrap_or_default();
     range.used_cells().try_for_each(|(row, column, data)| {
-        grid.add(Cell::new(position((top + row as u32, left + column as u32)), to_json(convert(data))))
+        let position = position((top + row as u32, left + column as u32));
+        grid.add(Cell::new(position, to_json(convert(position, data))))
     })
 }
 

@@ -1,18 +1,20 @@
 //! Parses and formats CSV as people and spreadsheet programs save it. All values are text.
 
+mod comments;
 mod dialect;
 mod fields;
+mod lists;
 mod write;
 
 use serde_json::Value;
 
-pub(crate) use write::remove_apostrophes;
+pub(crate) use write::unprotect;
 pub use write::without_apostrophe;
 
 use crate::budget::Budget;
-use crate::header::{comments, lists};
+use crate::find::cells::is_remark;
 use crate::text::{self, Encoding};
-use crate::{Error, Options, Row, Setting};
+use crate::{Aside, AsideKind, Doubtful, Error, Options, Row, Setting};
 use fields::{End, Fields};
 
 /// DOS programs end a text with this character.
@@ -31,8 +33,6 @@ pub struct Csv {
     pub line_break: &'static str,
     /// Whether its last line is ended.
     pub has_final_break: bool,
-    /// The doubts about its quotes and its separator.
-    pub warnings: Vec<Error>,
 }
 
 impl Csv {
@@ -47,8 +47,7 @@ impl Csv {
         let separator = given.or(declared).unwrap_or_else(|| dialect::detect_separator(text, options));
         let has_final_break =
             whole.trim_end_matches(END_OF_FILE).chars().last().is_none_or(|last| "\n\r".contains(last));
-        let mut csv =
-            Self { rows: Vec::new(), separator, encoding, line_break: "\n", has_final_break, warnings: Vec::new() };
+        let mut csv = Self { rows: Vec::new(), separator, encoding, line_break: "\n", has_final_break };
         csv.add_rows(text, if declared.is_some() { 2 } else { 1 }, Budget::new(options))?;
         let is_guess = given.or(declared).is_none() && options.first_row.is_none() && options.range.is_none();
         if is_guess
@@ -57,25 +56,28 @@ impl Csv {
             && lists::is_one_column(&csv.rows)
             && !text.contains(',')
         {
-            return Self::parse_one_column(whole, encoding, options);
+            return Self::parse(whole, encoding, &Options { separator: Some(",".to_owned()), ..options.clone() });
         }
         if let [first, .., before, last] = csv.rows.as_slice()
             && !has_final_break
+            && options.doubtful == Doubtful::Fail
+            && last.number == before.number + 1
+            && !last.cells.iter().all(is_remark)
             && last.filled() > 0
             && last.cells.len() < before.cells.len()
             && csv.rows[..csv.rows.len() - 1].iter().all(|row| row.cells.len() == first.cells.len())
         {
-            return Err(Error::invalid(format!("it ends in the middle of row {}; it may be incomplete", last.number)));
+            let cause = format!("it ends in the middle of row {}, so it may be incomplete", last.number);
+            return Err(Error::invalid(cause).resolved_by(Setting::Doubtful, "`keep` or `skip` if it is complete"));
         }
         Ok(csv)
     }
 
-    /// Parses a text without commas as one column, with a warning, because its semicolons may still separate columns.
-    fn parse_one_column(whole: &str, encoding: Encoding, options: &Options) -> Result<Self, Error> {
-        let mut csv = Self::parse(whole, encoding, &Options { separator: Some(",".to_owned()), ..options.clone() })?;
-        let doubt = Error::invalid("it is read as one column whose values contain semicolons");
-        csv.warnings.push(doubt.resolved_by(Setting::Separator, "a comma to confirm this, or to a semicolon"));
-        Ok(csv)
+    /// Removes the comments above the header, and returns them.
+    pub(crate) fn take_comments(&mut self) -> Vec<Aside> {
+        let header = self.header().map_or(0, |row| row.number);
+        let above = self.rows.drain(..self.rows.partition_point(|row| row.number < header));
+        above.filter(|row| row.filled() > 0).map(|row| Aside { row, kind: AsideKind::Title }).collect()
     }
 
     /// The first row that is neither blank nor a comment.
@@ -114,10 +116,6 @@ impl Csv {
                 budget.spend(1, 0)?;
                 let unclosed = || format!("a quote in row {number} is not closed; the file may be incomplete");
                 cells.push(Value::from(field.value().ok_or_else(|| Error::invalid(unclosed()))?));
-            }
-            if field.has_stray_quote && self.warnings.is_empty() {
-                let cause = format!("a quote in row {number} is read as text, because its line does not close it");
-                self.warnings.push(Error::invalid(cause));
             }
             line += field.line_breaks();
             if ends_row {

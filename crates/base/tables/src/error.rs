@@ -43,6 +43,11 @@ impl Error {
         self
     }
 
+    /// Puts a `subject` before the cause.
+    pub(crate) fn about(self, subject: &str) -> Self {
+        Self { cause: format!("{subject} {}", self.cause), ..self }
+    }
+
     /// Its class.
     pub fn kind(&self) -> ErrorKind {
         self.kind

@@ -1,12 +1,14 @@
 //! Collects the cells of a sheet, and lays them out as rows of equal width.
 
+use std::collections::HashSet;
 use std::ops::RangeInclusive;
 
 use serde_json::{Value, json};
 
 use crate::area::{Area, COLUMNS_MAX, Position, ROWS_MAX};
 use crate::budget::Budget;
-use crate::{Error, Options, Row, Setting, Table, Uncalculated, header};
+use crate::find::cells::Kind;
+use crate::{Error, Options, Row, Setting, Table, Uncalculated};
 
 /// A cell that is not empty.
 #[derive(Clone)]
@@ -18,7 +20,7 @@ pub(crate) struct Cell {
 }
 
 /// How a sheet shows its cells. A reader may omit the parts that no option asks for.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Layout {
     pub(crate) merged: Vec<Area>,
     pub(crate) hidden_rows: Vec<RangeInclusive<u32>>,
@@ -28,7 +30,8 @@ pub(crate) struct Layout {
 pub(crate) struct Grid<'a> {
     pub(crate) options: &'a Options,
     pub(crate) layout: Layout,
-    pub(crate) warnings: Vec<Error>,
+    /// The first cells of the merged ranges, once a cell outside of the wanted part has needed them.
+    anchors: Option<HashSet<Position>>,
     area: Area,
     cells: Vec<Cell>,
     budget: Budget,
@@ -46,8 +49,9 @@ impl Cell {
             (Some(formula), Uncalculated::Formula) => Ok(json!({"formula": format!("={formula}")})),
             (Some(_), Uncalculated::Fail) => {
                 let cell = self.position;
-                let cause =
-                    format!("the formula in {cell} has no current result; save the file in a spreadsheet program");
+                let cause = format!(
+                    "the formula in {cell} has no current result; calculate it with `sheet.calculate` or a spreadsheet program"
+                );
                 Err(Error::invalid(cause).resolved_by(Setting::Uncalculated, "`blank` or `formula`"))
             }
         }
@@ -57,17 +61,22 @@ impl Cell {
 impl<'a> Grid<'a> {
     pub(crate) fn new(options: &'a Options) -> Result<Self, Error> {
         let (area, budget) = (options.area()?, Budget::new(options));
-        Ok(Self { options, layout: Layout::default(), warnings: Vec::new(), area, cells: Vec::new(), budget })
+        Ok(Self { options, layout: Layout::default(), anchors: None, area, cells: Vec::new(), budget })
     }
 
     pub(crate) fn add(&mut self, cell: Cell) -> Result<(), Error> {
         // The value of a merged range may lie outside of the wanted part.
-        if self.options.fill_merged || self.wants(cell.position) {
+        if self.wants(cell.position) || self.options.fill_merged && self.begins_merged(cell.position) {
             let bytes = cell.value.as_str().map_or(0, str::len) + cell.uncalculated.as_ref().map_or(0, String::len);
             self.budget.spend(1, bytes).map_err(needs_range)?;
             self.cells.push(cell);
         }
         Ok(())
+    }
+
+    fn begins_merged(&mut self, position: Position) -> bool {
+        let first = |area: &Area| Position { row: *area.rows.start(), column: *area.columns.start() };
+        self.anchors.get_or_insert_with(|| self.layout.merged.iter().map(first).collect()).contains(&position)
     }
 
     /// Adds the lines of a CSV file.
@@ -88,8 +97,12 @@ impl<'a> Grid<'a> {
         }
         let top = *self.area.rows.start() as usize;
         let first_row = options.first_row.or((top > 1).then_some(top));
-        let mut table = header::split(Table { rows: self.rows()?, ..table }, options.has_header(), first_row, options)?;
-        table.warnings.append(&mut self.warnings);
+        let rows = self.rows()?;
+        // An empty sheet is no failed download, because the workbook around it is intact.
+        if rows.is_empty() && options.has_header() && options.columns.is_empty() {
+            return Ok(Table { columns: Some(Vec::new()), ..table });
+        }
+        let mut table = Table { rows, ..table }.found(first_row, options)?;
 
         let mut hidden = self.layout.hidden_rows;
         hidden.sort_by_key(|rows| *rows.end());
@@ -100,17 +113,10 @@ impl<'a> Grid<'a> {
         if options.skip_hidden_rows {
             table.rows.retain(|row| !is_hidden(row));
         }
-        if options.warn_of_hidden_rows
-            && let Some(first) = table.rows.iter().find(|row| is_hidden(row))
-        {
-            let count = table.rows.iter().filter(|row| is_hidden(row)).count();
-            let cause = format!("hidden or filtered rows are read too: {count} in all, from row {} on", first.number);
-            table.warnings.push(Error::invalid(cause));
-        }
         Ok(table)
     }
 
-    pub(crate) fn wants(&self, Position { row, column }: Position) -> bool {
+    fn wants(&self, Position { row, column }: Position) -> bool {
         // CSV may be larger than a sheet. A range without an end includes the rest.
         let within_sheet = Position { row: row.min(ROWS_MAX), column: column.min(COLUMNS_MAX) };
         self.area.contains(within_sheet) && row as usize >= self.options.first_row.unwrap_or(0)
@@ -120,9 +126,16 @@ impl<'a> Grid<'a> {
     fn fill_merged(&mut self) -> Result<(), Error> {
         self.cells.sort_by_key(|cell| cell.position);
         let (count, last_row) = (self.cells.len(), self.cells.last().map_or(0, |cell| cell.position.row));
+        let left = self.cells.iter().map(|cell| cell.position.column).min();
         for Area { rows, columns } in std::mem::take(&mut self.layout.merged) {
             let first = Position { row: *rows.start(), column: *columns.start() };
             let Ok(index) = self.cells[..count].binary_search_by_key(&first, |cell| cell.position) else { continue };
+            // A number in the first column is the key of its rows, such as an order's number.
+            let is_key = Some(first.column) == left && columns.start() == columns.end();
+            if Kind::of(&self.cells[index].value) == Kind::Number && !is_key && !self.options.fill_amounts {
+                continue;
+            }
+
             let rows = first.row..=last_row.min(*rows.end());
             for position in rows.flat_map(|row| columns.clone().map(move |column| Position { row, column })).skip(1) {
                 self.add(Cell { position, ..self.cells[index].clone() })?;

@@ -8,22 +8,26 @@ pub mod area;
 pub mod batch_rows;
 pub mod book;
 mod budget;
+mod columns;
 pub mod csv;
 mod error;
+mod find;
 mod grid;
-mod header;
 pub mod html;
 pub mod notation;
-pub mod odd_rows;
 mod options;
+mod sheets;
 mod table;
 pub mod text;
-pub mod totals;
 pub mod value;
 
 use std::panic::catch_unwind;
 
+use serde_json::Value;
+
+pub use columns::{Column, ColumnType, convert};
 pub use error::{Error, ErrorKind};
+pub use find::{Aside, AsideKind, Doubt, Doubtful, Found, Header, Search, find, position_of};
 pub use options::{Options, Setting, Uncalculated};
 pub use table::{Format, Row, Table, cell_text, unique_names};
 
@@ -41,8 +45,6 @@ pub const CELLS_MAX: usize = 5_000_000;
 
 /// The only sheet of a CSV file.
 const CSV_SHEET: &str = "Sheet1";
-/// The cells that show whether a sheet has a table.
-const TOP_OF_SHEET: &str = "A1:Z100";
 /// The first bytes and the names of formats that would pass for CSV.
 const OTHER_FORMATS: [(&str, &str); 5] = [
     ("%PDF-", "a PDF file"),
@@ -67,8 +69,8 @@ pub fn read(bytes: &[u8], options: &Options) -> Result<Table, Error> {
     contained(|| {
         let mut grid = Grid::new(options)?;
         let wanted = options.sheet.as_deref();
-        match Source::open(bytes, options)? {
-            Source::Workbook(mut book) => read_workbook(&mut book, grid, options),
+        let mut table = match Source::open(bytes, options)? {
+            Source::Workbook(mut book) => sheets::read(&mut book, options),
             Source::Html(page, encoding) => {
                 let names = page.names();
                 let index = wanted.map_or_else(|| page.only_table(), |wanted| require_sheet(&names, wanted))?;
@@ -77,7 +79,9 @@ pub fn read(bytes: &[u8], options: &Options) -> Result<Table, Error> {
                 grid.into_table(Table { format: Format::Html, sheet, encoding, ..Table::default() })
             }
             Source::Csv(csv) => read_csv(csv, grid, options),
-        }
+        }?;
+        convert(table.columns.as_deref().unwrap_or_default(), &mut table.rows, options)?;
+        Ok(table)
     })
 }
 
@@ -132,6 +136,10 @@ impl<'a> Source<'a> {
         if is_page {
             return Ok(Self::Html(Page::parse(&text, budget)?, encoding));
         }
+        if options.separator.is_none() && !options.refuse_messages && is_json(&text) {
+            return Err(Error::invalid("it is JSON instead of a table, so it may be an error message")
+                .resolved_by(Setting::Separator, "the character between the values if it is CSV"));
+        }
         let csv = Csv::parse(&text, encoding, options)?;
         if options.refuse_messages && csv.is_message(&text) {
             return Err(Error::invalid("it is neither a workbook nor text with columns; if it is CSV, name it .csv"));
@@ -140,54 +148,35 @@ impl<'a> Source<'a> {
     }
 }
 
-fn read_workbook(book: &mut Book<'_>, mut grid: Grid<'_>, options: &Options) -> Result<Table, Error> {
-    let names = book.names();
-    let first_visible = book.visible().first().copied().unwrap_or(0);
-    let index = options.sheet.as_deref().map_or(Ok(first_visible), |wanted| require_sheet(&names, wanted))?;
-    book.read(index, &mut grid)?;
-    let sheet = names.get(index).cloned();
-    let mut table = grid.into_table(Table { format: Format::Workbook, sheet, ..Table::default() })?;
+/// Whether `text` begins with a JSON object, or a list of them, as the error message of a service does.
+fn is_json(text: &str) -> bool {
+    let mut values = serde_json::Deserializer::from_str(text).into_iter::<Value>();
+    text.trim_start().starts_with(['{', '['])
+        && values.next().and_then(Result::ok).is_some_and(|value| value.is_object() || value[0].is_object())
+}
 
-    let may_be_notes = table.rows.iter().all(|row| row.filled() <= 1);
-    if may_be_notes && options.sheet.is_none() && options.range.is_none() {
-        let other = book.visible().into_iter().skip(1).find(|other| has_columns(book, *other, options));
-        table.warnings.extend(other.map(|other| {
-            let cause = format!("the sheet `{}` may have only notes, and `{}` has a table", names[index], names[other]);
-            Error::invalid(cause).resolved_by(Setting::Sheet, "the name of the wanted sheet")
-        }));
+fn read_csv(mut csv: Csv, mut grid: Grid<'_>, options: &Options) -> Result<Table, Error> {
+    csv::unprotect(&mut csv.rows, options.keep_apostrophes);
+    let mut table =
+        Table { encoding: Some(csv.encoding.name()), separator: Some(csv.separator.into()), ..Table::default() };
+    if options.as_sheet {
+        require_sheet(&[CSV_SHEET.to_owned()], options.sheet.as_deref().unwrap_or(CSV_SHEET))?;
+        table.sheet = Some(CSV_SHEET.to_owned());
+        // These callers address cells by their position.
+        if options.range.is_some() || !options.has_header() {
+            grid.add_lines(csv.rows)?;
+            return grid.into_table(table);
+        }
+    }
+
+    let comments = if options.has_header() && options.first_row.is_none() { csv.take_comments() } else { Vec::new() };
+    let mut table = Table { rows: csv.rows, ..table }.found(options.first_row, options)?;
+    table.set_aside.splice(..0, comments);
+    if options.as_sheet {
+        let cells = table.rows.iter_mut().flat_map(|row| &mut row.cells);
+        cells.filter(|cell| **cell == "").for_each(|cell| *cell = Value::Null);
     }
     Ok(table)
-}
-
-/// Whether a sheet has several rows with several values near its top. One that cannot be read may have them too.
-fn has_columns(book: &mut Book<'_>, index: usize, options: &Options) -> bool {
-    let options = Options {
-        header: Some(false),
-        range: Some(TOP_OF_SHEET.to_owned()),
-        uncalculated: Uncalculated::Formula,
-        cells_max: options.cells_max,
-        ..Options::default()
-    };
-    let table = Grid::new(&options).and_then(|mut grid| {
-        book.read(index, &mut grid)?;
-        grid.into_table(Table::default())
-    });
-    table.map_or(true, |table| table.rows.iter().filter(|row| row.filled() > 1).count() > 1)
-}
-
-fn read_csv(csv: Csv, mut grid: Grid<'_>, options: &Options) -> Result<Table, Error> {
-    let Csv { mut rows, separator, encoding, warnings, .. } = csv;
-    if !options.keep_apostrophes {
-        csv::remove_apostrophes(&mut rows);
-    }
-    let table =
-        Table { encoding: Some(encoding.name()), separator: Some(separator.into()), warnings, ..Table::default() };
-    if !options.as_sheet {
-        return header::split(Table { rows, ..table }, options.has_header(), options.first_row, options);
-    }
-    require_sheet(&[CSV_SHEET.to_owned()], options.sheet.as_deref().unwrap_or(CSV_SHEET))?;
-    grid.add_lines(rows)?;
-    grid.into_table(Table { sheet: Some(CSV_SHEET.to_owned()), ..table })
 }
 
 fn require_sheet(names: &[String], wanted: &str) -> Result<usize, Error> {

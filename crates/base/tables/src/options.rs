@@ -1,7 +1,8 @@
 //! The choices of the caller. By default, everything is detected.
 
-use crate::Error;
 use crate::area::Area;
+use crate::notation::date::DateOrder;
+use crate::{Column, Doubtful, Error};
 
 /// How to read a file. An option that does not apply to the file's format has no effect.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -20,24 +21,29 @@ pub struct Options {
     pub range: Option<String>,
     /// What to do with a formula that has no current result.
     pub uncalculated: Uncalculated,
-    /// Whether every cell of a merged range has its value. By default, only the first one has.
+    /// Whether every cell of a merged range has its value. Otherwise only the first one has.
     pub fill_merged: bool,
-    /// Whether a number with a format such as `00000` becomes the text that a person sees.
+    /// Whether that includes amounts, which a sum would then count twice.
+    pub fill_amounts: bool,
+    /// Whether a number with a format such as `00000` becomes the text that a person sees, in xlsx and xls.
     pub leading_zeros: bool,
     /// Whether to leave out the rows that are hidden or filtered away.
     pub skip_hidden_rows: bool,
-    /// Whether to warn if such rows are in the table. An xlsb file does not tell them.
-    pub warn_of_hidden_rows: bool,
     /// Whether text in CSV keeps the apostrophe that stops it from running as a formula.
     pub keep_apostrophes: bool,
-    /// Whether to read CSV as a sheet: empty cells are `null`, and `sheet` and `range` apply, and a long row adds columns.
+    /// Whether to read CSV as a sheet: empty cells are `null`, and `sheet` and `range` apply.
     pub as_sheet: bool,
     /// Whether to refuse text that looks like a message, for a file whose name does not promise CSV. A failed download
     /// would otherwise pass for a table.
     pub refuse_messages: bool,
-    /// Whether to return rows with more values than the header has names, for a caller that reports each bad row.
-    /// By default, the first such row is an error.
-    pub keep_long_rows: bool,
+    /// The columns that the table must have. They locate the header and the sheet.
+    pub columns: Vec<Column>,
+    /// The decimal mark of the numbers in `columns`.
+    pub decimal: Option<char>,
+    /// The order of day and month in the dates in `columns`.
+    pub date_order: Option<DateOrder>,
+    /// What to do with a row that may be no record.
+    pub doubtful: Doubtful,
     /// A limit below [`crate::CELLS_MAX`], for a caller with little memory. The limits on uncompressed bytes shrink with it.
     pub cells_max: Option<usize>,
 }
@@ -69,6 +75,16 @@ pub enum Setting {
     Range,
     /// [`Options::uncalculated`].
     Uncalculated,
+    /// [`Options::header`].
+    Header,
+    /// [`Options::columns`].
+    Columns,
+    /// [`Options::doubtful`].
+    Doubtful,
+    /// [`Options::decimal`].
+    Decimal,
+    /// [`Options::date_order`].
+    DateOrder,
 }
 
 impl Options {

@@ -2,14 +2,14 @@
 
 use serde_json::Value;
 
-use crate::Error;
+use crate::{Aside, Error, Found, Header, Options, Search, find};
 
 /// The rows of a file that are not blank, and the names of their columns.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Table {
     /// Unique names, none of them empty; `None` without a header.
     pub columns: Option<Vec<String>>,
-    /// The rows below the header. A row of CSV has fewer cells than there are columns if its line has fewer values.
+    /// The records. A doubtful row of CSV that was kept may have fewer cells than there are columns.
     pub rows: Vec<Row>,
     /// The kind of file.
     pub format: Format,
@@ -21,8 +21,8 @@ pub struct Table {
     pub sheet: Option<String>,
     /// The line or row of the header, from 1.
     pub header_row: Option<usize>,
-    /// Doubts that are too weak to refuse the file. Show them to the user with [`Error::explain`].
-    pub warnings: Vec<Error>,
+    /// The rows that are no records.
+    pub set_aside: Vec<Aside>,
 }
 
 /// A kind of file.
@@ -46,6 +46,23 @@ pub struct Row {
     pub cells: Vec<Value>,
 }
 
+impl Table {
+    /// Finds the table in its rows. It begins at `first_row`, if that is known.
+    pub(crate) fn found(mut self, first_row: Option<usize>, options: &Options) -> Result<Self, Error> {
+        let header = match first_row {
+            _ if !options.has_header() => Header::Absent,
+            Some(_) => Header::First,
+            None => Header::Unknown,
+        };
+        let names: Vec<String> = options.columns.iter().map(|column| column.name.clone()).collect();
+        self.rows.retain(|row| row.number >= first_row.unwrap_or(0));
+
+        let search = Search { header, columns: &names, doubtful: options.doubtful };
+        let Found { columns, header_row, rows, set_aside } = find(self.rows, &search)?;
+        Ok(Self { columns, rows, header_row, set_aside, ..self })
+    }
+}
+
 impl Format {
     /// Its name in results.
     pub fn name(self) -> &'static str {
@@ -58,6 +75,11 @@ impl Format {
 }
 
 impl Row {
+    /// A row whose cells are all text.
+    pub fn of_texts(number: usize, texts: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        Self { number, cells: texts.into_iter().map(|text| Value::String(text.into())).collect() }
+    }
+
     /// The number of cells that are not blank.
     pub fn filled(&self) -> usize {
         self.cells.iter().filter(|cell| !is_blank(cell)).count()
@@ -94,5 +116,9 @@ pub fn unique_names(cells: &[Value]) -> Vec<String> {
 }
 
 pub(crate) fn is_blank(cell: &Value) -> bool {
-    cell.is_null() || cell.as_str().is_some_and(|text| text.trim().is_empty())
+    match cell {
+        // Nearly every cell of a large file is decided by its first byte.
+        Value::String(text) => !matches!(text.as_bytes(), [b'!'..=b'~', ..]) && text.trim().is_empty(),
+        other => other.is_null(),
+    }
 }

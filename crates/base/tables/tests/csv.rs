@@ -1,6 +1,6 @@
 //! Separators, quotes, padding and line ends.
 
-use fleet_tables::{Options, read};
+use fleet_tables::{Doubtful, Options, read};
 use serde_json::json;
 
 use super::{detected, refusal, rows, without_header};
@@ -51,7 +51,7 @@ fn separators_in_names_and_values_do_not_mislead() {
         ("# Order,Tags,Qty\n1,a;b,2\n", json!([["# Order", "Tags", "Qty"], ["1", "a;b", "2"]])),
         ("ID;PWXL\n1;2\n", json!([["ID", "PWXL"], ["1", "2"]])),
         ("~/a\n~/b\n", json!([["~/a"], ["~/b"]])),
-        ("DOE^JOHN,1\nROE^JANE,2\n", json!([["DOE^JOHN", "1"], ["ROE^JANE", "2"]])),
+        ("DOE^JOHN,a\nROE^JANE,2\n", json!([["DOE^JOHN", "a"], ["ROE^JANE", "2"]])),
         ("to\na;b\nc\nd~e\n", json!([["to"], ["a;b"], ["c"], ["d~e"]])),
     ];
     for (text, expected) in files {
@@ -80,12 +80,39 @@ fn missing_quote_does_not_swallow_rows() {
 }
 
 #[test]
-fn long_rows_are_refused_or_left_to_the_caller() {
+fn rows_of_another_length_are_left_to_the_caller() {
     let text = "a,b\n1,2,3\n4\n5,6,\n";
     refusal(text, &detected(), "row 2 has 3 values");
-    assert_eq!(rows(text, &Options { as_sheet: true, ..detected() })[0], json!(["a", "b", "column3"]));
-    let options = Options { keep_long_rows: true, ..detected() };
-    assert_eq!(rows(text, &options), json!([["a", "b"], ["1", "2", "3"], ["4"], ["5", "6"]]));
+    refusal(text, &Options { as_sheet: true, ..detected() }, "row 2 has 3 values");
+    refusal("id,name,sum\n1,a,10\n2,20\n3,c,30\n", &detected(), "row 3 has 2 values");
+
+    let kept = rows(text, &Options { doubtful: Doubtful::Keep, ..detected() });
+    assert_eq!(kept, json!([["a", "b", "column3"], ["1", "2", "3"], ["4"], ["5", "6", ""]]));
+    assert_eq!(rows(text, &Options { doubtful: Doubtful::Skip, ..detected() }), json!([["a", "b"], ["5", "6"]]));
+}
+
+#[test]
+fn decimal_commas_do_not_outvote_uneven_rows() {
+    refusal("id;sum;text\n1;1,50;a;b\n2;2,50;a;b;c\n3;3,50;a\n", &detected(), "row 2 has 4 values");
+}
+
+#[test]
+fn tabs_at_the_ends_of_values_separate_nothing() {
+    let text = "Export\nday,text,sum\n2025-03-04\t,\"a\t\",1\n2025-03-05\t,\"b\t\",2\n";
+    assert_eq!(rows(text, &detected())[2], json!(["2025-03-05\t", "b\t", "2"]));
+}
+
+#[test]
+fn failed_download_is_no_table() {
+    refusal("", &detected(), "it is empty");
+    refusal(r#"{"error":"token expired","code":401}"#, &detected(), "it is JSON");
+    assert_eq!(rows("", &without_header()), json!([]));
+}
+
+#[test]
+fn formula_that_protects_a_code_is_removed() {
+    let text = "a,b,c\n=\"01067\",\"=\"\"007\"\"\",\"'=\"\"1\"\"\"\n";
+    assert_eq!(rows(text, &detected())[1], json!(["01067", "007", "=\"1\""]));
 }
 
 #[test]
@@ -121,7 +148,6 @@ fn quote_after_a_space_is_text_unless_it_encloses_a_value() {
     let text = "id, size\n1, 5\"\n2, \"\n3, \"\n4, \"Big\" Joe\n5, \"a\nb\"\n";
     let expected = json!([["id", "size"], ["1", "5\""], ["2", "\""], ["3", "\""], ["4", "\"Big\" Joe"], ["5", "a\nb"]]);
     assert_eq!(rows(text, &detected()), expected);
-    assert!(read(text.as_bytes(), &detected()).unwrap().warnings[0].to_string().contains("quote in row 3"));
 }
 
 #[test]

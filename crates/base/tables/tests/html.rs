@@ -1,7 +1,7 @@
 //! Web pages that portals export as spreadsheets.
 
 use fleet_tables::html::{TextLimits, to_text};
-use fleet_tables::{Options, Setting, read, sheet_names};
+use fleet_tables::{Doubtful, Options, Setting, sheet_names};
 use serde_json::json;
 
 use super::{detected, refusal, rows, without_header};
@@ -19,6 +19,14 @@ fn spans_move_the_following_cells() {
     assert_eq!(rows(page, &without_header()), json!([["a", "b", null], [null, "c", "d"], ["e", "f", null]]));
     let filled = Options { fill_merged: true, ..without_header() };
     assert_eq!(rows(page, &filled), json!([["a", "b", "b"], ["a", "c", "d"], ["e", "f", "d"]]));
+}
+
+#[test]
+fn merged_amount_is_counted_once() {
+    let page = "<table><tr><td rowspan=2>1001<td>a<td rowspan=2>100<tr><td>b</table>";
+    let filled = Options { fill_merged: true, ..without_header() };
+    assert_eq!(rows(page, &filled), json!([["1001", "a", "100"], ["1001", "b", null]]));
+    assert_eq!(rows(page, &Options { fill_amounts: true, ..filled })[1], json!(["1001", "b", "100"]));
 }
 
 #[test]
@@ -61,7 +69,7 @@ fn hidden_text_and_other_options_are_left_out() {
 fn footer_comes_last() {
     let page =
         "<table><thead><tr><th>a<th>b<tfoot><tr><td colspan=2>Sum<tbody><tr hidden><td>x<td>1<tr><td>y<td>2</table>";
-    let options = Options { fill_merged: true, skip_hidden_rows: true, ..detected() };
+    let options = Options { fill_merged: true, skip_hidden_rows: true, doubtful: Doubtful::Keep, ..detected() };
     assert_eq!(rows(page, &options), json!([["a", "b"], ["y", "2"], ["Sum", "Sum"]]));
 }
 
@@ -90,9 +98,8 @@ fn login_page_with_a_table_is_refused() {
         refusal(page, &named, "it is a web page");
     }
     let page = "<html><input type=password><table><tr><td>a<td>b<tr><td>x<td>1</table>";
-    assert_eq!(refusal(page, &detected(), "asks for a password").setting(), Some(Setting::Sheet));
-    let table = read(page.as_bytes(), &named).unwrap();
-    assert_eq!((table.rows.len(), table.warnings.len()), (1, 1));
+    refusal(page, &detected(), "asks for a password");
+    refusal(page, &named, "asks for a password");
 }
 
 #[test]

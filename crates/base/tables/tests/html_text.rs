@@ -143,10 +143,7 @@ fn styles_decide_the_layout_of_any_element() {
         (&styled("table", &rows.concat()), "a\tb\tc\n1\t\t3"),
         (&styled("table", &rows.join("x<b>y</b>")), "a\tb\tc\nxy\n1\t\t3"),
         (&format!("<table><td>{}<td>d</table>", rows[0]), "a b c\td"),
-        (
-            "<s>100</s><b>80</b> <del>5</del><ins>6</ins> <i style='text-decoration:line-through'>2</i>1",
-            "100 80 5 6 2 1",
-        ),
+        ("<s>100</s><b>80</b> <del>5</del><ins>6</ins> <i style='text-decoration:line-through'>2</i>1", "80 6 1"),
         ("<h1>Title</h2>Total 5", "Title\nTotal 5"),
     ]);
 }

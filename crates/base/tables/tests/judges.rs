@@ -10,7 +10,7 @@ use fleet_tables::{Options, Uncalculated, read};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::{detected, refusal, rows, without_header};
+use super::{detected, rows, without_header};
 
 /// The result of a command of `judge.py`.
 fn python(command: &str, folder: &Path) -> Value {
@@ -93,7 +93,7 @@ fn options_show_a_sheet_as_a_person_sees_it() {
     let codes = Options { leading_zeros: true, range: Some("B2:F2".into()), ..detected() };
     assert_eq!(rows(file("a.xlsx"), &codes), json!([["01234", "001-234", "INV-1234", "01 23 4", "12-34"]]));
     assert_eq!(rows(file("a.xlsx"), &codes), rows(file("a.csv"), &Options { as_sheet: true, ..codes.clone() }));
-    refusal(file("a.xls"), &codes, "save it as xlsx");
+    assert_eq!(rows(file("a.xlsx"), &codes), rows(file("a.xls"), &codes));
 }
 
 #[test]

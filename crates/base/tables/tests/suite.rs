@@ -1,5 +1,6 @@
 //! Tests of the reader of tables. They form one program, which links faster than many.
 
+mod columns;
 mod csv;
 mod encodings;
 mod headers;
@@ -7,6 +8,7 @@ mod html;
 mod html_text;
 mod judges;
 mod properties;
+mod records;
 mod workbooks;
 
 use fleet_tables::{Error, Options, read};

@@ -146,21 +146,21 @@ fn shared_string_of_xls_counts_for_each_cell() {
 fn codes_obey_languages_and_conditions() {
     let options = Options { leading_zeros: true, ..without_header() };
     let formats = [
-        ("[$-407]00000", json!("00123"), 0),
-        ("[Red]000\\/000", json!("000/123"), 0),
-        ("[=123]00000;0000", json!("00123"), 0),
-        ("[>999]00000;00\\-00", json!("01-23"), 0),
-        ("0.00", json!(123), 0),
-        ("000/000", json!(123), 1),
-        ("[>1,5]00000;0000", json!(123), 1),
-        ("[>1,5]0.0;0", json!(123), 0),
+        ("[$-407]00000", json!("00123")),
+        ("[Red]000\\/000", json!("000/123")),
+        ("[=123]00000;0000", json!("00123")),
+        ("[>999]00000;00\\-00", json!("01-23")),
+        ("0.00", json!(123)),
+        ("000/000", json!(123)),
+        ("[>1,5]00000;0000", json!(123)),
+        ("[>1,5]0.0;0", json!(123)),
     ];
-    for (code, expected, warnings) in formats {
+    for (code, expected) in formats {
         let styles = format!(
             r#"</cellXfs><numFmts><numFmt numFmtId="164" formatCode="{code}"/></numFmts><cellXfs><xf numFmtId="164"/>"#
         );
         let table = fleet_tables::read(&xlsx(r#"<c s="0"><v>123</v></c>"#, "", &styles), &options).unwrap();
-        assert_eq!((&table.rows[0].cells[0], table.warnings.len()), (&expected, warnings), "{code}");
+        assert_eq!(table.rows[0].cells[0], expected, "{code}");
     }
 }
 

@@ -54,7 +54,7 @@ const SERVERS: &[Offer] = &[
     Offer {
         name: "pdf",
         summary: "Text, tables, forms and pages of PDF files",
-        start: fleet_pdf::server,
+        start: || fleet_pdf::server(fleet_ocr::recognize_excerpt),
         obstacle: || None,
     },
     Offer {

@@ -4,6 +4,7 @@ mod choices;
 mod codes;
 mod elements;
 mod failures;
+mod forms;
 mod lookalikes;
 mod mouse;
 mod pages;

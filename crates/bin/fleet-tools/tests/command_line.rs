@@ -78,7 +78,7 @@ fn help_and_completion_name_the_servers() {
 
 #[test]
 #[cfg(target_os = "linux")]
-fn move_warns_if_the_target_refuses_a_modification_time() {
+fn move_works_if_the_target_refuses_a_modification_time() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = |name: &str| folder.path().join(name);
     // A target that is not empty makes the tool copy.
@@ -98,7 +98,7 @@ fn move_warns_if_the_target_refuses_a_modification_time() {
     let output = tools.args(["call", "files.move", r#"{"from": "from", "to": "to"}"#]).output().expect("it runs");
 
     assert!(output.status.success(), "{output:?}");
-    assert!(String::from_utf8_lossy(&output.stdout).contains("cannot keep the modification time"), "{output:?}");
+    assert!(!String::from_utf8_lossy(&output.stdout).contains("warnings"), "{output:?}");
     assert_eq!(std::fs::read_to_string(path("to/old.txt")).expect("it was moved"), "text");
     assert!(!path("from").exists());
 }

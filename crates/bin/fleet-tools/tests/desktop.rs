@@ -46,8 +46,7 @@ fn clipboard_keeps_any_text_for_other_programs() {
     let display = Display::start();
     let [mut writer, mut reader] = [(); 2].map(|()| display.client("desktop", &mut program()));
     let empty = reader.call("readClipboard", json!({}));
-    assert_eq!(empty["text"], "");
-    assert_eq!(empty["warnings"].is_null(), cfg!(feature = "x11"), "only a shared clipboard has a warning");
+    assert_eq!(empty, json!({"text": ""}));
 
     for text in ["-o Zoë 😀 $(id) '\"\r\nline\n".to_owned(), "x".repeat(500_000), String::new()] {
         writer.call("writeClipboard", json!({"text": text}));
@@ -108,9 +107,7 @@ fn job_clears_only_text_that_was_copied_during_its_turn() {
     killed.call("writeClipboard", json!({"text": ""}));
     copy("of a menu");
     killed.process.kill().expect("it is ours");
-    let read = job.call("readClipboard", json!({}));
-    assert_eq!(read["text"], "");
-    assert!(read["warnings"].to_string().contains("interrupted job"), "{read}");
+    assert_eq!(job.call("readClipboard", json!({})), json!({"text": ""}));
 }
 
 #[test]

@@ -34,10 +34,12 @@ fn client(server: &str, folder: &Path) -> Client {
     Client::start_with(server, program().current_dir(folder))
 }
 
-/// The members of two objects.
+/// The members of two objects. `null` in the second removes a member.
 fn with(base: &Value, more: Value) -> Value {
     let members = [base, &more].into_iter().flat_map(|object| object.as_object().expect("an object").clone());
-    Value::Object(members.collect())
+    let mut members: serde_json::Map<String, Value> = members.collect();
+    members.retain(|_, value| !value.is_null());
+    Value::Object(members)
 }
 
 /// The member `key` of each item.

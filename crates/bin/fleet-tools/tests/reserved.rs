@@ -92,7 +92,8 @@ fn every_file_tool_refuses_the_folders_of_the_node() {
     }
     machine.assert_unchanged();
     for tool in files.request("tools/list", json!({}))["tools"].as_array().expect("a list") {
-        assert!(calls.iter().any(|(name, _)| tool["name"] == *name), "{} has no row", tool["name"]);
+        let has_arguments = tool["inputSchema"]["properties"].as_object().is_some_and(|names| !names.is_empty());
+        assert!(!has_arguments || calls.iter().any(|(name, _)| tool["name"] == *name), "{} has no row", tool["name"]);
     }
 }
 

@@ -18,7 +18,7 @@ use crate::input::{read_bounded, read_workflow};
 use crate::{progress, render};
 
 /// Time until a slow load is explained, also without a terminal.
-const LOAD_PATIENCE: Duration = Duration::from_secs(10);
+const SLOW_LOAD_AFTER: Duration = Duration::from_secs(10);
 
 /// A file with code on the command line.
 pub(crate) struct CodeFile<'a> {
@@ -52,7 +52,7 @@ impl<'a> CodeFile<'a> {
         let effects = Effects::new(options).map_err(|error| Error::new(error.kind(), error.to_string()))?;
         let (path, activity) = (path.to_string_lossy(), format!("loading {} and its libraries", self.path));
         let reading = Box::pin(effects.read_code(self.language, &path));
-        let reading = progress::when_slow(LOAD_PATIENCE, reading, || self.explain_wait());
+        let reading = progress::when_slow(SLOW_LOAD_AFTER, reading, || self.explain_wait());
         let CodeDefinitions { mut definitions, warnings } = progress::during(&activity, reading)
             .await
             .map_err(|error| invalid(format!("cannot load {}: {}", self.path, error.summary())))?;

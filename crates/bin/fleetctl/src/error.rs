@@ -69,7 +69,7 @@ fn next_step(error: &Error) -> Option<String> {
         }
         ErrorKind::DeadlineExceeded => "Check the load of the node, or select another one with `--endpoint HOST:PORT`.",
         ErrorKind::ResourceExhausted => "Try again later.",
-        ErrorKind::Unauthenticated if error.message.ends_with("was revoked") => {
+        ErrorKind::Unauthenticated if error.is_revoked => {
             "Use the credential that has replaced it, or ask an administrator for a new one."
         }
         ErrorKind::Unauthenticated => {

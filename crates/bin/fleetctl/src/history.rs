@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use fleet_operations::views::time_ms;
-use fleet_operations::views::{self, JournalRecord, Task};
+use fleet_operations::jobs::views::{JournalRecord, Task};
+use fleet_operations::output::{time, time_ms};
 use fleet_operations::words;
 use fleet_workflow::explain::without_trace;
 use fleet_workflow::machine::event::{ErrorObject, Event, Outcome};
@@ -104,7 +104,7 @@ fn row(record: &JournalRecord) -> Vec<String> {
     };
     vec![
         record.position.to_string(),
-        event.as_ref().and_then(|event| views::time(event.at_ms())).unwrap_or_default(),
+        event.as_ref().and_then(|event| time(event.at_ms())).unwrap_or_default(),
         event.as_ref().and_then(Event::path).map(|path| path.0.clone()).unwrap_or_default(),
         words::record(&record.event).to_owned(),
         took,
@@ -192,8 +192,8 @@ mod tests {
             runs: 2,
             attempt: 2,
             node: Some("one".to_owned()),
-            started_at: views::time(1_000),
-            ended_at: views::time(2_250),
+            started_at: time(1_000),
+            ended_at: time(2_250),
             input: json!({"x": 1}),
             output: json!([2]),
             ..Task::default()

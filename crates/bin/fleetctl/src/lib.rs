@@ -1,7 +1,7 @@
 //! The command line `fleetctl`: a client for any node of a fleet. It also validates and runs workflows without a fleet.
 //!
-//! `commands` has one file per noun. `table` makes tables for people, `render` prints them and the JSON objects that
-//! `fleet_operations::views` makes. `error` maps failures to messages and exit codes. Names, JSON keys and exit codes are a contract.
+//! `commands` has one file per noun. `table` makes tables for people, `render` prints them and the JSON views of
+//! `fleet_operations`. `error` maps failures to messages and exit codes. Names, JSON keys and exit codes are a contract.
 //!
 //! It has no actors and no store, and makes no decision about jobs.
 

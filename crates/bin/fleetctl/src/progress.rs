@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::time::{Instant, MissedTickBehavior, interval_at, timeout};
 
 /// Time until the line appears, and between its updates.
-const PATIENCE: Duration = Duration::from_secs(1);
+const UPDATE_EVERY: Duration = Duration::from_secs(1);
 
 /// Completes with `work`. Until then it shows `label` and the elapsed seconds.
 pub(crate) async fn during<T>(label: &str, work: impl Future<Output = T>) -> T {
@@ -28,13 +28,13 @@ pub(crate) async fn during_since<T>(label: &str, start: Instant, work: impl Futu
     .await
 }
 
-/// Completes with `work`. Calls `explain` if that takes longer than `patience`.
+/// Completes with `work`. Calls `explain` if that takes longer than `slow_after`.
 pub(crate) async fn when_slow<T>(
-    patience: Duration,
+    slow_after: Duration,
     mut work: impl Future<Output = T> + Unpin,
     explain: impl FnOnce(),
 ) -> T {
-    if let Ok(result) = timeout(patience, &mut work).await {
+    if let Ok(result) = timeout(slow_after, &mut work).await {
         return result;
     }
     explain();
@@ -47,7 +47,7 @@ fn line(label: &str, start: Instant) -> Pin<Box<dyn Future<Output = Infallible> 
         if !is_visible() {
             return pending().await;
         }
-        let mut tick = interval_at(Instant::now() + PATIENCE, PATIENCE);
+        let mut tick = interval_at(Instant::now() + UPDATE_EVERY, UPDATE_EVERY);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
         tick.tick().await;
         let _shown = Shown;

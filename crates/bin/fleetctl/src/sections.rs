@@ -1,6 +1,6 @@
 //! Parts of outputs that have several tables. Pure.
 
-use fleet_operations::views::Check;
+use fleet_operations::checks::views::Check;
 
 use crate::render;
 use crate::table::Column;

@@ -16,7 +16,7 @@ use crate::render::Format;
 /// Timeout of one request: long enough for several failovers, short enough to notice a wrong address.
 const DEADLINE: Duration = Duration::from_secs(10);
 /// The additional time of a request that only reads, if a node has taken it and is slow.
-const READ_PATIENCE: Duration = Duration::from_secs(65);
+const READ_EXTENSION: Duration = Duration::from_secs(65);
 
 /// How long all endpoints may refuse connections before the command reports that no node runs there. This is enough for a
 /// node that was just started.
@@ -108,5 +108,5 @@ impl Session {
 }
 
 fn connection(options: ClientOptions) -> Result<FleetConnection, Error> {
-    Ok(FleetConnection::new(options)?.with_refused_max(REFUSED_MAX).with_read_patience(READ_PATIENCE))
+    Ok(FleetConnection::new(options)?.with_refused_max(REFUSED_MAX).with_read_extension(READ_EXTENSION))
 }

@@ -416,3 +416,17 @@ fn completion_scripts_have_the_commands() {
     }
     assert_eq!(code(&fleetctl(&["completion", "cobol"])), 2);
 }
+
+#[test]
+fn converted_file_has_the_local_time_of_its_robot() {
+    let node = json!({"node_id": "a", "node_type": "FormatDateTimeNode", "config": {"datetime": 1_700_000_000}});
+    let config = json!({"variable_name": "local", "value": "{{a.result}}"});
+    let keep = json!({"node_id": "b", "node_type": "SetVariableNode", "config": config});
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = json!({"metadata": {"name": "Time"}, "nodes": {"a": node, "b": keep}, "connections": []});
+    std::fs::write(folder.path().join("time.json"), file.to_string()).expect("a file");
+
+    let mut run = command(&["run", "time.json"]);
+    let output = run.current_dir(folder.path()).env("TZ", "Pacific/Honolulu").output().expect("the binary can be run");
+    assert!(stdout(&output).contains("2023-11-14 12:13:20"), "{}{}", stdout(&output), stderr(&output));
+}

@@ -1,9 +1,9 @@
 //! Starts and stops a node. `run_on` starts the parts in order, and gives each to `Started`, which stops them in reverse order,
 //! also after a failed start. [`keep()`] restarts the node in the same process after its store or group failed.
 
+mod features;
 mod health;
 mod identity;
-mod operations;
 mod recovery;
 mod sites;
 mod start;
@@ -24,7 +24,7 @@ use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, SystemClock};
 use fleet_effects::Reach;
-use fleet_grpc_server::TASK_EVENTS_WAITING_MAX;
+use fleet_events::TASK_EVENTS_WAITING_MAX;
 use fleet_job_runtime::{InterpreterPort, JobFolders};
 use fleet_listener::{Listener, Runtimes};
 use fleet_membership::NodeState;
@@ -32,13 +32,9 @@ use fleet_node::catalog::SiteCatalogSync;
 use fleet_site_access::keeper::TrustKeeper;
 use fleet_site_access::{Peers, Site, custody};
 use fleet_store::Store;
+use fleet_triggers::watchers;
 use fleet_trust::identity::{DataDir, Identity};
 use fleet_workflow::cloud_event::CloudEvent;
-use tokio::runtime::Handle;
-use tokio::sync::{mpsc, watch};
-use tokio::task::JoinHandle;
-
-use crate::config::Settings;
 use health::facts::NodeFacts;
 use health::process_status::{HttpRoutes, ProcessStatus};
 use health::removal_warning::RemovalWarning;
@@ -47,6 +43,11 @@ use start::older_members::OlderMembers;
 use start::parts::{Outside, Parts};
 use start::started::Started;
 use tasks::observer::{Load, Observer};
+use tokio::runtime::Handle;
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinHandle;
+
+use crate::config::Settings;
 
 /// Time limit for running steps when the node has failed or lost its place in the site, so that it may not deliver their results.
 const UNPLANNED_GRACE: Duration = Duration::from_secs(5);
@@ -76,20 +77,20 @@ async fn run(
     recovery::restoring::check_finished(&directory)?;
     start::parts::check_start(&settings)?;
     let store = start::parts::open_store(&directory, settings.cache_bytes, settings.accepted_wal_loss.clone()).await?;
-    let around = Around { settings, process, directory, peer, standing, store: store.clone(), is_restart };
+    let inputs = RunInputs { settings, process, directory, peer, standing, store: store.clone(), is_restart };
 
     let mut started = Started::default();
-    let ended = Box::pin(run_on(&around, &mut started, &beginning, stop)).await;
+    let ended = Box::pin(run_on(&inputs, &mut started, &beginning, stop)).await;
     // A part that fails because of the store reports only that the store is closed.
     let ended = ended.map_err(|error| store.failure().map_or(error, store_failed));
-    started.stop(&around.standing, LISTENER_GRACE).await;
+    started.stop(&inputs.standing, LISTENER_GRACE).await;
     store.close();
 
     match ended {
         // The caller executes the program file again, or ends the process.
-        Ok(End::Restart | End::Failed(_)) if around.process.program.is_leaving() => Ok(End::Stopped),
+        Ok(End::Restart | End::Failed(_)) if inputs.process.program.is_leaving() => Ok(End::Stopped),
         // Other nodes have taken over its replicas.
-        Ok(End::Expelled) => stop_host(&around.settings).await.map(|_| End::Expelled),
+        Ok(End::Expelled) => stop_host(&inputs.settings).await.map(|_| End::Expelled),
         ended => ended,
     }
 }
@@ -114,7 +115,7 @@ async fn stop_host(settings: &Settings) -> Result<bool, Error> {
 }
 
 /// Inputs of one run of the node.
-struct Around {
+struct RunInputs {
     /// The settings at the start of the run.
     settings: Settings,
     process: Process,
@@ -127,15 +128,15 @@ struct Around {
 }
 
 async fn run_on(
-    around: &Around,
+    inputs: &RunInputs,
     started: &mut Started,
     beginning: &Beginning,
     mut stop: watch::Receiver<bool>,
 ) -> Result<End, Error> {
-    let Around { settings, directory, peer, standing, store, .. } = around;
+    let RunInputs { settings, directory, peer, standing, store, .. } = inputs;
     let boot = start::parts::raise_boot_number(store).await?;
     // A later start repeats a join with the same keys.
-    let enrolling = identity::enrollment::enroll(settings, beginning, directory, store.node_id(), around.is_restart);
+    let enrolling = identity::enrollment::enroll(settings, beginning, directory, store.node_id(), inputs.is_restart);
     let Some(enrolled) = unless_stopped(Box::pin(enrolling), &mut stop).await? else { return Ok(End::Stopped) };
     let identity = enrolled.identity.clone();
     let tls = start::parts::tls(&enrolled, store)?;
@@ -146,7 +147,7 @@ async fn run_on(
     let listener = Listener::bind(settings.listen, start::parts::listener_options(&tls, identity.dev))?;
     let membership = start::parts::start_membership(settings, &identity, store).await?;
     started.membership = Some(membership.clone());
-    let site = open_site(around, started, &identity, &peers).await?;
+    let site = open_site(inputs, started, &identity, &peers).await?;
     let catalog = tasks::catalog::open(store, &tls, start::parts::site_rules(settings, &identity)).await?;
     let trust = TrustKeeper::new(identity.node_id, enrolled.sealing_key, tls.trust.validity.clone());
     let interpreter = InterpreterPort::default();
@@ -193,33 +194,38 @@ async fn run_on(
         standing: standing.clone(),
         restart: watch::Sender::new(false),
     };
-    let api = serve(&parts, started, listener, enrolled.foundation.as_ref(), around).await?;
-    spawn_followers(around, started, &parts, effects, told, older);
-    Ok(work(around, started, beginning, &parts, api, &mut stop).await)
+    let api = serve(&parts, started, listener, enrolled.foundation.as_ref(), inputs).await?;
+    spawn_followers(inputs, started, &parts, effects, told, older);
+    Ok(work(inputs, started, beginning, &parts, api, &mut stop).await)
 }
 
 /// Starts the tasks that follow the events of tasks, older members, the files of jobs, mail, and the settings of the robot.
 fn spawn_followers(
-    around: &Around,
+    inputs: &RunInputs,
     started: &mut Started,
     parts: &Parts,
     effects: start::parts::OpenedEffects,
     told: mpsc::Receiver<CloudEvent>,
     older: OlderMembers,
 ) {
-    let Around { peer, process, .. } = around;
+    let RunInputs { peer, process, .. } = inputs;
     let reloads = process.settings.subscribe();
 
     started.tasks.push(peer.spawn(parts.events().tell(told)));
     started.tasks.push(peer.spawn(older.watch(parts.restart.clone())));
     started.tasks.push(peer.spawn(effects.port.clone().remove_later()));
-    started.tasks.push(peer.spawn(fleet_watchers::mail_triggers::run(parts.watching_node(), effects.effects.clone())));
+    started.tasks.push(peer.spawn(watchers::mail_triggers::run(parts.watching_node(), effects.effects.clone())));
     started.tasks.push(peer.spawn(start::capabilities::follow(effects.effects, parts.node.clone(), reloads)));
 }
 
 /// Opens this node's part of the site's group, after any recovery that was asked for.
-async fn open_site(around: &Around, started: &mut Started, identity: &Identity, peers: &Peers) -> Result<Site, Error> {
-    let Around { settings, directory, peer, store, .. } = around;
+async fn open_site(
+    inputs: &RunInputs,
+    started: &mut Started,
+    identity: &Identity,
+    peers: &Peers,
+) -> Result<Site, Error> {
+    let RunInputs { settings, directory, peer, store, .. } = inputs;
     recovery::lost_majority::carry_out(store, identity.group_id, directory).await?;
     let group = start::parts::open_group(identity, store, peers, peer, settings.clock_probation).await?;
     started.group = Some(group.clone());
@@ -229,21 +235,21 @@ async fn open_site(around: &Around, started: &mut Started, identity: &Identity, 
 
 /// Runs the started node until an event ends it, then drains and stops it.
 async fn work(
-    around: &Around,
+    inputs: &RunInputs,
     started: &mut Started,
     beginning: &Beginning,
     parts: &Parts,
     api: HttpRoutes,
     stop: &mut watch::Receiver<bool>,
 ) -> End {
-    let Around { settings, directory, store, .. } = around;
+    let RunInputs { settings, directory, store, .. } = inputs;
     let (state, states) = watch::channel(NodeState::Starting);
     let (load, loads) = watch::channel(Load::default());
     let removal = RemovalWarning::new(parts.sites.clone());
     let facts = NodeFacts::new(parts, settings.reserve_bytes, states.clone(), loads, removal.clone());
     parts.standing.up(facts, parts.events(), api);
-    started.tasks.push(around.peer.spawn(removal.follow_leader(parts.site.clone(), parts.membership.clone())));
-    started.tasks.extend(background(around, beginning, parts, observer(parts, around, states, load)));
+    started.tasks.push(inputs.peer.spawn(removal.follow_leader(parts.site.clone(), parts.membership.clone())));
+    started.tasks.extend(background(inputs, beginning, parts, observer(parts, inputs, states, load)));
     state.send_replace(NodeState::Running);
     start::welcome::greet(parts, settings, directory).await;
 
@@ -260,10 +266,10 @@ async fn work(
         End::Restart | End::Failed(_) | End::GaveUp | End::Expelled => settings.grace.min(UNPLANNED_GRACE),
     };
     let grace_ends = tokio::time::Instant::now() + grace + HANDOVER_GRACE;
-    let mut hurry = around.process.stop_requests.hurry.subscribe();
+    let mut hurry = inputs.process.stop_requests.hurry.subscribe();
     started.finish_steps(grace, hurry.clone()).await;
     if matches!(end, End::Stopped) {
-        let handover = tokio::time::timeout_at(grace_ends, fleet_grpc_server::hand_over(&parts.site, &parts.files));
+        let handover = tokio::time::timeout_at(grace_ends, fleet_jobs::hand_over(&parts.site, &parts.files));
         tokio::select! {
             handed = handover => if handed.is_err() {
                 tracing::warn!("`stop.grace-ms` has ended before the handover of folders, so some jobs need this node");
@@ -273,7 +279,7 @@ async fn work(
     }
 
     let listener_grace = if is_restart_requested { REQUESTED_RESTART_GRACE } else { LISTENER_GRACE };
-    started.stop(&around.standing, listener_grace).await;
+    started.stop(&inputs.standing, listener_grace).await;
     tracing::info!(node = %parts.identity.name, "stopped");
     end
 }
@@ -296,15 +302,13 @@ async fn serve(
     started: &mut Started,
     listener: Listener,
     foundation: Option<&Foundation>,
-    around: &Around,
+    inputs: &RunInputs,
 ) -> Result<HttpRoutes, Error> {
-    let runtimes = Runtimes { client: Handle::current(), peer: around.peer.clone() };
-    let operations = operations::start(around, parts)?;
-    started.operations = operations.tasks;
-    let (services, api) = parts.services(around, operations.services.routes(), &mut started.operations)?;
+    let runtimes = Runtimes { client: Handle::current(), peer: inputs.peer.clone() };
+    let (services, api) = parts.services(inputs, &mut started.operations)?;
     started.audit.clone_from(&services.audit);
     started.listener = Some(listener.start(services, &runtimes)?);
-    identity::first_entries::found_site(parts, foundation, &around.settings).await?;
+    identity::first_entries::found_site(parts, foundation, &inputs.settings).await?;
     Ok(api)
 }
 
@@ -381,14 +385,19 @@ impl End {
     }
 }
 
-fn observer(parts: &Parts, around: &Around, state: watch::Receiver<NodeState>, load: watch::Sender<Load>) -> Observer {
+fn observer(
+    parts: &Parts,
+    inputs: &RunInputs,
+    state: watch::Receiver<NodeState>,
+    load: watch::Sender<Load>,
+) -> Observer {
     Observer {
         site: parts.site.clone(),
         node: parts.node.clone(),
         membership: parts.membership.clone(),
         identity: parts.identity.clone(),
-        profile: identity::first_entries::profile(&parts.identity, &around.settings),
-        settings: around.process.settings.subscribe(),
+        profile: identity::first_entries::profile(&parts.identity, &inputs.settings),
+        settings: inputs.process.settings.subscribe(),
         revocations: parts.tls.revocations.clone(),
         sites: parts.sites.clone(),
         state,
@@ -397,56 +406,52 @@ fn observer(parts: &Parts, around: &Around, state: watch::Receiver<NodeState>, l
 }
 
 /// The tasks besides the actors. Their owner, [`Started`], ends them. The panic hook reports a task that panics.
-fn background(around: &Around, beginning: &Beginning, parts: &Parts, observer: Observer) -> Vec<JoinHandle<()>> {
-    let places = tasks::seeds::places(&parts.identity, &around.settings, beginning);
+fn background(inputs: &RunInputs, beginning: &Beginning, parts: &Parts, observer: Observer) -> Vec<JoinHandle<()>> {
+    let places = tasks::seeds::places(&parts.identity, &inputs.settings, beginning);
     // Seeds of a later site usually belong to the first one, whose nodes cannot read this site's gossip.
     let contacts = if parts.identity.keeps_registry() { places.clone() } else { parts.identity.contacts.clone() };
-    let (settings, identity) = (around.settings.clone(), parts.identity.clone());
+    let (settings, identity) = (inputs.settings.clone(), parts.identity.clone());
     let mut tasks = vec![
-        around.peer.spawn(observer.run()),
-        around.peer.spawn(identity::renewal::run(parts.clone(), around.directory.path().to_owned())),
-        around.peer.spawn(identity::last_known_time::run(parts.site.clone(), parts.tls.trust.validity.clone())),
-        around.peer.spawn(identity::keyring::run(parts.clone(), around.directory.path().to_owned())),
-        around.peer.spawn(tasks::catalog::keep(parts.clone())),
-        around.peer.spawn(tasks::catalog::obey(parts.clone())),
-        around.peer.spawn(tasks::catalog::revoke(parts.clone())),
-        around.peer.spawn(sites::removed_sites::run(parts.clone())),
-        around.peer.spawn(fleet_accounts::end_rotated(parts.site.clone())),
-        around.peer.spawn(custody::run(parts.site.clone(), parts.trust.clone())),
-        around.peer.spawn(fleet_site_access::standby::run(parts.site.clone(), parts.membership.clone())),
-        around.peer.spawn(tasks::seeds::search(parts.site.clone(), parts.membership.clone(), contacts, places.clone())),
-        around.peer.spawn(tasks::own_address::watch(settings, identity, places, parts.restart.clone())),
-        around.peer.spawn(fleet_sites::run(parts.sites.clone(), parts.site.peers().clone())),
-        around.peer.spawn(sites::between_sites::gossip(
+        inputs.peer.spawn(observer.run()),
+        inputs.peer.spawn(identity::renewal::run(parts.clone(), inputs.directory.path().to_owned())),
+        inputs.peer.spawn(identity::last_known_time::run(parts.site.clone(), parts.tls.trust.validity.clone())),
+        inputs.peer.spawn(identity::keyring::run(parts.clone(), inputs.directory.path().to_owned())),
+        inputs.peer.spawn(tasks::catalog::keep(parts.clone())),
+        inputs.peer.spawn(tasks::catalog::obey(parts.clone())),
+        inputs.peer.spawn(tasks::catalog::revoke(parts.clone())),
+        inputs.peer.spawn(sites::removed_sites::run(parts.clone())),
+        inputs.peer.spawn(fleet_accounts::end_rotated(parts.site.clone())),
+        inputs.peer.spawn(custody::run(parts.site.clone(), parts.trust.clone())),
+        inputs.peer.spawn(fleet_site_access::standby::run(parts.site.clone(), parts.membership.clone())),
+        inputs.peer.spawn(tasks::seeds::search(parts.site.clone(), parts.membership.clone(), contacts, places.clone())),
+        inputs.peer.spawn(tasks::own_address::watch(settings, identity, places, parts.restart.clone())),
+        inputs.peer.spawn(fleet_sites::run(parts.sites.clone(), parts.site.peers().clone())),
+        inputs.peer.spawn(sites::between_sites::gossip(
             parts.site.clone(),
             parts.membership.clone(),
             parts.sites.clone(),
             Arc::clone(&parts.home),
         )),
-        around.peer.spawn(fleet_grpc_server::copy_output(parts.site.clone(), parts.logs.clone())),
-        tokio::spawn(fleet_grpc_server::delete_old_files(
-            parts.site.clone(),
-            parts.files.clone(),
-            parts.folders.clone(),
-        )),
-        tokio::spawn(fleet_grpc_server::hand_over_while_drained(parts.site.clone(), parts.files.clone())),
-        tokio::spawn(fleet_grpc_server::free_deleted_jobs(parts.site.clone(), parts.files.clone(), parts.logs.clone())),
-        around.peer.spawn(parts.events().take_over(Arc::new(parts.sites.clone()))),
-        around.peer.spawn(watch_files(parts.watching_node(), around.settings.clone(), parts.folders.clone())),
+        inputs.peer.spawn(fleet_jobs::copy_output(parts.site.clone(), parts.logs.clone())),
+        tokio::spawn(fleet_jobs::delete_old_files(parts.site.clone(), parts.files.clone(), parts.folders.clone())),
+        tokio::spawn(fleet_jobs::hand_over_while_drained(parts.site.clone(), parts.files.clone())),
+        tokio::spawn(fleet_jobs::free_deleted_jobs(parts.site.clone(), parts.files.clone(), parts.logs.clone())),
+        inputs.peer.spawn(parts.events().take_over()),
+        inputs.peer.spawn(watch_files(parts.watching_node(), inputs.settings.clone(), parts.folders.clone())),
         tokio::spawn(start::store_version::follow_gate(parts.site.clone())),
         tokio::spawn(health::job_counts::run(parts.site.clone())),
     ];
-    tasks.extend(sites::topics::start(parts, &around.peer));
+    tasks.extend(sites::topics::start(parts, &inputs.peer));
     tasks
 }
 
 /// Watches the directories of the file triggers that select this robot.
-async fn watch_files(node: fleet_watchers::WatchingNode, settings: Settings, folders: JobFolders) {
+async fn watch_files(node: watchers::WatchingNode, settings: Settings, folders: JobFolders) {
     match start::job_rights::reserved_folders(&settings) {
         Ok(reserved) => {
             let reach =
                 settings.allow.sandbox.map_or(Reach::Outside(reserved), |sandbox| Reach::Within(sandbox.named_walls()));
-            fleet_watchers::file_triggers::run(node, settings.tags, reach, folders).await;
+            watchers::file_triggers::run(node, settings.tags, reach, folders).await;
         }
         Err(error) => {
             tracing::error!(error = %fleet_core::error::chain(&error), "cannot watch directories for file triggers")

@@ -8,16 +8,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Clock, Digest, GroupId};
-use fleet_store::state::tables::BLOB_USES;
+use fleet_store::tables::BLOB_USES;
 use fleet_store::{StateRead, Store};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::blobs::{self, Held};
+use crate::blobs::Held;
 use crate::error::Error;
 use crate::member::Member;
-use crate::snapshot;
 use crate::status::Status;
+use crate::{blobs, snapshot};
 
 /// Pause between two checks.
 const TICK: Duration = Duration::from_millis(250);

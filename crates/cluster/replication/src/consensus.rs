@@ -7,11 +7,11 @@ use std::fmt;
 use bytes::Bytes;
 use fleet_core::NodeId;
 use fleet_core::encoding::{CodecError, Format};
+use fleet_model::command::Outcome;
 use openraft::{EmptyNode, StoredMembership};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::command::Outcome;
 use crate::snapshot::SnapshotData;
 
 /// Version of all encodings in this module.

@@ -33,12 +33,14 @@ pub struct Contact {
     pledged: Option<Reign>,
     /// When this node stopped leading.
     stopped_leading_at: Option<BootInstant>,
+    /// When this node last started an election.
+    tried_at: Option<BootInstant>,
 }
 
 impl Contact {
     /// No contacts, for a process that started at `started_at`.
     pub fn new(started_at: BootInstant) -> Self {
-        Self { started_at, current: None, earlier_at: None, pledged: None, stopped_leading_at: None }
+        Self { started_at, current: None, earlier_at: None, pledged: None, stopped_leading_at: None, tried_at: None }
     }
 
     /// The term to which this node is pledged, if that forbids confirming `reign`.
@@ -63,6 +65,16 @@ impl Contact {
     /// Records that this node stopped leading.
     pub fn stopped_leading(&mut self, now: BootInstant) {
         self.stopped_leading_at = Some(now);
+    }
+
+    /// Records that this node starts an election.
+    pub fn tried(&mut self, now: BootInstant) {
+        self.tried_at = Some(now);
+    }
+
+    /// When this node last started an election.
+    pub fn tried_at(&self) -> Option<BootInstant> {
+        self.tried_at
     }
 
     /// The last leader, and the time of the last contact.

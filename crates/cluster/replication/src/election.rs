@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use fleet_core::{BootInstant, Clock, NodeId};
+use fleet_core::{Clock, NodeId};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -27,12 +27,11 @@ impl Elections {
     pub(crate) async fn run(self) {
         let mut tick = tokio::time::interval(self.member.base_timing.watchdog_tick);
         tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        let mut tried_at = None;
         let mut terms = Terms::begin(self.status.borrow().term, self.member.clock.boot_now());
         loop {
             tick.tick().await;
             self.member.holding.until_copy().await;
-            let outlook = self.outlook(tried_at, &mut terms);
+            let outlook = self.outlook(&mut terms);
             if self.status.borrow().is_stopped() {
                 return;
             }
@@ -43,7 +42,7 @@ impl Elections {
                 continue;
             }
             // A leader may have made contact while the poll was running.
-            let outlook = self.outlook(tried_at, &mut terms);
+            let outlook = self.outlook(&mut terms);
             if !watchdog::should_poll(&outlook, &self.member.timing()) {
                 continue;
             }
@@ -53,14 +52,14 @@ impl Elections {
                 metrics::counter!("fleet_group_elections_started_total").increment(1);
                 metrics::counter!("fleet_group_elections_started").increment(1);
             }
-            tried_at = Some(self.member.clock.boot_now());
+            self.member.contact().tried(self.member.clock.boot_now());
             if self.raft.trigger().elect().await.is_err() {
                 return;
             }
         }
     }
 
-    fn outlook(&self, tried_at: Option<BootInstant>, terms: &mut Terms) -> Outlook {
+    fn outlook(&self, terms: &mut Terms) -> Outlook {
         let status = self.status.borrow().clone();
         let now = self.member.clock.boot_now();
         terms.see(status.term, now);
@@ -77,7 +76,7 @@ impl Elections {
             isolated,
             heard: contact.last_heard(),
             started_at: contact.started_at(),
-            tried_at,
+            tried_at: contact.tried_at(),
             term_since: terms.since,
             term_of_leader: contact.last_term().unwrap_or(terms.first),
             now,

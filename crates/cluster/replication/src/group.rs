@@ -12,23 +12,23 @@ use fleet_core::floors::FLOOR;
 use fleet_core::site_clock::SiteClock;
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, Digest, GroupId, JobId, NodeId};
-use fleet_store::record::JobSpec;
-use fleet_store::state::{jobs, time};
+use fleet_model::command::{COMMAND_VERSION, Command, Outcome};
+use fleet_model::jobs::record::JobSpec;
+use fleet_model::{jobs, time};
 use fleet_store::{LogFact, StateReader, Store};
 use openraft::{Config, SnapshotPolicy};
 use parking_lot::Mutex;
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 
-use crate::autopilot::{self, Change};
+use crate::autopilot::Change;
 use crate::blob_keeper::BlobKeeper;
-use crate::blobs;
-use crate::command::{COMMAND_VERSION, Command, Outcome};
 use crate::consensus::{Raft, VoterId};
-use crate::copies::briefing::Briefer;
-use crate::copies::following::{self, Attention};
+use crate::copies::following;
+use crate::copies::following::Attention;
 use crate::copies::held_specs::HeldSpecs;
 use crate::copies::lending::LentStates;
+use crate::copies::syncing::ExcerptSyncer;
 use crate::copies::whole_state::WholeState;
 use crate::election::Elections;
 use crate::error::Error;
@@ -37,19 +37,19 @@ use crate::log_storage::{LogMeter, LogStorage};
 use crate::member::{Identity, Member, Solitude};
 use crate::network::{Clients, GroupNetwork};
 use crate::pace::Pace;
-use crate::proposer::{self, Proposal, Proposer};
-use crate::read_index::{self, Confirmations, Confirmed, Question};
+use crate::proposer::{Proposal, Proposer};
+use crate::read_index::{Confirmations, Confirmed, Question};
 use crate::recover::stored_epoch;
 use crate::room::RoomKeeper;
 use crate::server::Server;
 use crate::site_view::SiteView;
 use crate::state_machine::{AppliedEntry, ApplyCommands, StateMachine};
 use crate::status::Status;
-use crate::survey::{self, Survey};
-use crate::takeover;
+use crate::survey::Survey;
 use crate::timekeeper::{LeaderTime, LoggedTime, Timekeeper};
 use crate::timekeeping::{TimeConfig, Timekeeping};
-use crate::upkeep::{self, Upkeep};
+use crate::upkeep::Upkeep;
+use crate::{autopilot, blobs, proposer, read_index, survey, takeover, upkeep};
 
 /// Most applied entries that a slow watcher may be behind before it misses some.
 const WATCHER_ENTRIES_MAX: usize = 4_096;
@@ -72,7 +72,7 @@ pub struct GroupConfig {
     pub time: TimeConfig,
     /// The connection to its other nodes.
     pub network: Arc<dyn GroupNetwork>,
-    /// The state machine: [`crate::fsm::apply`], or a test's own.
+    /// The state machine: [`fleet_model::fsm::apply`], or a test's own.
     pub apply_commands: ApplyCommands,
 }
 
@@ -214,7 +214,7 @@ impl Group {
     /// Starts the tasks that look after the log, the blobs, the time and the nodes without a copy.
     fn start_regular_tasks(&self, meter: LogMeter, time: TimeConfig) {
         let Inner { member, raft, store, status, site, watchers, tasks, .. } = &*self.inner;
-        let briefer = Briefer {
+        let syncer = ExcerptSyncer {
             member: Arc::clone(member),
             raft: raft.clone(),
             store: store.clone(),
@@ -246,7 +246,7 @@ impl Group {
             tokio::spawn(blob_keeper.run()),
             tokio::spawn(pace.run()),
             tokio::spawn(timekeeping.run()),
-            tokio::spawn(briefer.run()),
+            tokio::spawn(syncer.run()),
             tokio::spawn(following::run(Arc::clone(member), watchers.clone())),
         ]);
     }

@@ -5,15 +5,15 @@ use std::sync::Arc;
 
 use fleet_core::floors::FLOOR;
 use fleet_core::{BootInstant, Clock, NodeId};
+use fleet_model::command::{Action, Batch, Command};
+use fleet_model::jobs::record::CommandId;
 use fleet_store::ExcerptMark;
-use fleet_store::record::CommandId;
 use openraft::{RaftMetrics, ServerState};
 use tokio::sync::{mpsc, watch};
 
-use crate::command::{Action, Batch, Command};
 use crate::consensus::{EntryData, Raft, VoterId};
 use crate::contact::Reign;
-use crate::copies::BRIEFED_EVERY;
+use crate::copies::EXCERPT_SYNC_EVERY;
 use crate::member::Member;
 use crate::status::{Role, Status};
 
@@ -35,15 +35,15 @@ impl Leadership {
         let (led_sender, mut led) = mpsc::channel(1);
         let mut led_term = None;
         let mut leading_term = None;
-        let mut briefed = self.member.briefed.subscribe();
-        // A node without a copy would otherwise have no status until its first briefing.
-        briefed.mark_changed();
+        let mut synced = self.member.synced.subscribe();
+        // A node without a copy would otherwise have no status until its first sync.
+        synced.mark_changed();
         loop {
             let has_copy = self.member.holding.has_copy();
             tokio::select! {
                 changed = server.changed() => if changed.is_err() { break },
                 _ = tick.tick(), if has_copy => {}
-                _ = tokio::time::timeout(BRIEFED_EVERY * 3 / 2, briefed.changed()), if !has_copy => {}
+                _ = tokio::time::timeout(EXCERPT_SYNC_EVERY * 3 / 2, synced.changed()), if !has_copy => {}
                 () = self.member.holding.until_copy(), if !has_copy => {}
                 Some((term, done)) = led.recv() => {
                     leading_term = None;
@@ -143,7 +143,7 @@ fn describe_without_copy(member: &Member, mark: ExcerptMark) -> Status {
     let term = member.contact().last_term().unwrap_or_default();
     Status {
         term,
-        leader: member.briefing_leader(),
+        leader: member.syncing_leader(),
         epoch: member.epoch,
         superseded_by: member.superseded_by(),
         voter_sets: mark.voter_sets,

@@ -1,4 +1,4 @@
-//! The group of a site: its log, its commands and its deterministic state machine.
+//! The group of a site: its log, its copies and its time. `fleet-model` has the commands, and applies them.
 //!
 //! The rest of the node uses [`Group`]. openraft orders the log. Gossip only suggests a leader. Irreversible actions
 //! need a committed entry. Gossip, gRPC, placement and robots are not here.
@@ -6,14 +6,12 @@
 pub mod autopilot;
 mod blob_keeper;
 mod blobs;
-pub mod command;
 mod consensus;
 pub mod contact;
 mod copies;
 mod election;
 mod error;
 mod floor;
-pub mod fsm;
 mod gate;
 mod group;
 mod handover;
@@ -21,7 +19,6 @@ mod leadership;
 mod log_storage;
 mod member;
 mod network;
-pub mod outgoing;
 mod pace;
 mod promotion;
 mod proposer;
@@ -43,7 +40,7 @@ pub mod watchdog;
 mod wire;
 
 pub use consensus::{EntryData, EntryOutcome, LogId, TypeConfig, VoterId};
-pub use copies::BRIEFED_EVERY;
+pub use copies::EXCERPT_SYNC_EVERY;
 pub use copies::following::Attention;
 pub use copies::whole_state::WholeState;
 pub use error::Error;

@@ -15,18 +15,18 @@ use tokio::sync::watch;
 use crate::blobs::Ledger;
 use crate::consensus::{self, Raft};
 use crate::contact::{Acknowledgements, Contact, Reign};
-use crate::copies::BRIEFED_EVERY;
-use crate::copies::briefing::Audience;
+use crate::copies::EXCERPT_SYNC_EVERY;
 use crate::copies::following::Demand;
 use crate::copies::holding::Holding;
 use crate::copies::lending::LentStates;
+use crate::copies::syncing::Recipients;
 use crate::handover::Handover;
 use crate::network::GroupNetwork;
 use crate::status::Status;
 use crate::timekeeper::Timekeeper;
 
-/// After this many missed briefings, a node without a copy knows no leader.
-const MISSED_BRIEFINGS_MAX: u32 = 3;
+/// After this many missed syncs, a node without a copy knows no leader.
+const MISSED_SYNCS_MAX: u32 = 3;
 
 /// Proof that a node is the only member of its group. While it exists, no other node gets a vote, so none can lead.
 #[derive(Debug)]
@@ -55,13 +55,13 @@ pub(crate) struct Member {
     transfers: AtomicU64,
     highest_epoch: AtomicU64,
     pub(crate) holding: Arc<Holding>,
-    pub(crate) audience: Mutex<Audience>,
+    pub(crate) recipients: Mutex<Recipients>,
     pub(crate) lent: Mutex<LentStates>,
     pub(crate) demand: Demand,
     /// The nodes that may get entries, each with the term in which this leader has checked its version.
     pub(crate) checked_followers: Mutex<BTreeMap<NodeId, u64>>,
     /// Changes with each message of a leader to a node without a copy.
-    pub(crate) briefed: watch::Sender<()>,
+    pub(crate) synced: watch::Sender<()>,
 }
 
 /// The identity of a member.
@@ -102,11 +102,11 @@ impl Member {
             transfers: AtomicU64::new(0),
             highest_epoch: AtomicU64::new(epoch),
             holding: Arc::default(),
-            audience: Mutex::default(),
+            recipients: Mutex::default(),
             lent: Mutex::default(),
             demand: Demand::default(),
             checked_followers: Mutex::default(),
-            briefed: watch::Sender::default(),
+            synced: watch::Sender::default(),
         }
     }
 
@@ -116,10 +116,10 @@ impl Member {
     }
 
     /// The leader, as a node without a copy knows it.
-    pub(crate) fn briefing_leader(&self) -> Option<NodeId> {
+    pub(crate) fn syncing_leader(&self) -> Option<NodeId> {
         let (leader, heard_at) = self.contact().last_heard()?;
         let silence = self.clock.boot_now().saturating_since(heard_at);
-        (silence <= BRIEFED_EVERY * MISSED_BRIEFINGS_MAX * self.patience()).then_some(leader)
+        (silence <= EXCERPT_SYNC_EVERY * MISSED_SYNCS_MAX * self.patience()).then_some(leader)
     }
 
     /// The times of elections and leases, with the site's patience.

@@ -113,15 +113,15 @@ pub(crate) async fn send(
 }
 
 /// Sends `request` of a `member` without a copy to its leader. A dead leader may never reply, so the call ends with the first
-/// briefing of another one.
+/// sync of another one.
 pub(crate) async fn ask_leader(
     member: &Member,
     request: Request,
     deadline: Duration,
 ) -> Result<Response, ExchangeError> {
-    let mut briefed = member.briefed.subscribe();
-    let leader = member.briefing_leader().ok_or(ExchangeError::NoLeader)?;
-    let replaced = async { while briefed.changed().await.is_ok() && member.briefing_leader() == Some(leader) {} };
+    let mut synced = member.synced.subscribe();
+    let leader = member.syncing_leader().ok_or(ExchangeError::NoLeader)?;
+    let replaced = async { while synced.changed().await.is_ok() && member.syncing_leader() == Some(leader) {} };
     tokio::select! {
         response = exchange(member, leader, request, deadline) => response,
         () = replaced => Err(ExchangeError::NoLeader),
@@ -186,7 +186,7 @@ impl RaftNetwork<TypeConfig> for Client {
         let deadline = self.member.timing().group_lease;
         let response = exchange(&self.member, self.target, Request::Append(rpc), deadline).await;
         if matches!(response, Err(ExchangeError::Refused(Refusal::NoCopy))) {
-            self.member.audience.lock().awaiting_copy.insert(self.target);
+            self.member.recipients.lock().awaiting_copy.insert(self.target);
         }
         match response.map_err(|error| rpc_error(&error))? {
             Response::Append(answer) => {

@@ -5,8 +5,8 @@
 
 use std::sync::Arc;
 
+use fleet_model::time;
 use fleet_store::Store;
-use fleet_store::state::time;
 use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
 

@@ -6,11 +6,11 @@
 use std::sync::Arc;
 
 use fleet_core::limits::ENTRY_BYTES_MAX;
+use fleet_model::command::{Batch, Command, Outcome};
 use fleet_store::numbered::{Extended, released_size};
 use openraft::error::{ClientWriteError, RaftError};
 use tokio::sync::{mpsc, oneshot, watch};
 
-use crate::command::{Batch, Command, Outcome};
 use crate::consensus::{EntryData, Raft};
 use crate::error::Error;
 use crate::member::Member;

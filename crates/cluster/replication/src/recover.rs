@@ -11,14 +11,15 @@ use std::collections::BTreeSet;
 
 use fleet_core::GroupId;
 use fleet_core::encoding::CodecError;
+use fleet_model::command::{Batch, Command};
+use fleet_model::fsm;
+use fleet_model::fsm::EntryPosition;
 use fleet_store::{LogFact, Refounding, StateTransaction, Store};
 use openraft::{EmptyNode, EntryPayload, Membership, StoredMembership, Vote};
 
-use crate::command::{Batch, Command};
-use crate::consensus::{self, AppliedTo, Entry, VoterId};
+use crate::consensus::{AppliedTo, Entry, VoterId};
 use crate::error::Error;
-use crate::fsm::{self, EntryPosition};
-use crate::snapshot;
+use crate::{consensus, snapshot};
 
 /// The result of a recovery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

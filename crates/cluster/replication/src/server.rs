@@ -6,24 +6,25 @@ use std::sync::Arc;
 use bytes::Bytes;
 use fleet_core::encoding::CodecError;
 use fleet_core::{BootInstant, Clock, NodeId};
-use fleet_store::record::NodeStanding;
-use fleet_store::state::members;
+use fleet_model::command::COMMAND_VERSION;
+use fleet_model::members;
+use fleet_model::members::record::NodeStanding;
 use fleet_store::{ExcerptMark, ExcerptUpdate, Lookup, StateChunk, Store};
 use openraft::Vote;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
 use openraft::storage::Snapshot;
 use tokio::sync::{Mutex, MutexGuard, broadcast, watch};
 
-use crate::command::COMMAND_VERSION;
-use crate::consensus::{self, Raft, TypeConfig, VoterId};
+use crate::consensus::{Raft, TypeConfig, VoterId};
 use crate::contact::Reign;
 use crate::copies::{following, lending};
 use crate::member::Member;
-use crate::snapshot::{self, Meta, SnapshotData};
+use crate::snapshot::{Meta, SnapshotData};
 use crate::state_machine::AppliedEntry;
 use crate::status::Status;
 use crate::timekeeper::LeaderTime;
 use crate::wire::{Envelope, PollAnswer, Refusal, Request, Response, TakeoverAnswer};
+use crate::{consensus, snapshot, watchdog};
 
 /// The part of the group lease for which a new leader's request waits for this node's vote. It is less than the
 /// leader's own deadline.
@@ -134,7 +135,7 @@ impl Server {
                 Ok(is_below) => Response::HasRoom(!is_below),
                 Err(error) => failed(&error),
             },
-            Request::Briefing { term, update } => self.take_briefing(Reign { term, node: sender, run }, update).await,
+            Request::ExcerptSync { term, update } => self.take_sync(Reign { term, node: sender, run }, update).await,
             Request::ExcerptEnd { transfer, pieces, term, mark } => {
                 let expected = Transfer { sender, number: transfer, pieces };
                 self.install_excerpt(expected, Reign { term, node: sender, run }, mark).await
@@ -162,10 +163,10 @@ impl Server {
     /// Tells a node without a copy that `reign` leads. An earlier leader does not replace a later one.
     fn note_leader(&self, reign: Reign) {
         self.member.contact().heard(reign, self.member.clock.boot_now());
-        self.member.briefed.send_replace(());
+        self.member.synced.send_replace(());
     }
 
-    async fn take_briefing(&self, reign: Reign, update: Option<ExcerptUpdate>) -> Response {
+    async fn take_sync(&self, reign: Reign, update: Option<ExcerptUpdate>) -> Response {
         self.note_leader(reign);
         match update {
             Some(update) => self.report_excerpt(self.store.update_excerpt(self.member.group, update).await),
@@ -192,7 +193,7 @@ impl Server {
         if let Err(error) = written.and_then(|()| self.member.holding.refresh(&self.store, self.member.group)) {
             return failed(&error);
         }
-        self.member.briefed.send_replace(());
+        self.member.synced.send_replace(());
         Response::Excerpt(self.member.holding.excerpt_index())
     }
 
@@ -228,18 +229,11 @@ impl Server {
     }
 
     fn poll(&self) -> PollAnswer {
-        let silent_since = {
-            let contact = self.member.contact();
-            let heard = contact.last_heard().map(|(_, at)| at);
-            heard.map_or(contact.started_at(), |at| at.max(contact.started_at()))
-        };
-        let silence = self.member.clock.boot_now().saturating_since(silent_since);
-        let leads = self.status.borrow().is_followed;
-        PollAnswer {
-            silence_ms: u64::try_from(silence.as_millis()).unwrap_or(u64::MAX),
-            last_log: self.raft.data_metrics().borrow().last_log,
-            leads,
-        }
+        let status = self.status.borrow().clone();
+        let rank_step = self.member.timing().rank_step(status.voters().len());
+        let now = self.member.clock.boot_now();
+        let silence_ms = watchdog::reported_silence_ms(&self.member.contact(), now, rank_step);
+        PollAnswer { silence_ms, last_log: self.raft.data_metrics().borrow().last_log, leads: status.is_followed }
     }
 
     /// Pledges this node to `reign`. The pledge lasts only as long as the process. So it is given only when the stored

@@ -5,11 +5,11 @@ use std::time::Duration;
 use fleet_core::site_clock::SiteClock;
 use fleet_core::timing::Timing;
 use fleet_core::{GroupId, SystemClock};
+use fleet_model::fsm;
 use fleet_store::MemoryDisk;
 use openraft::raft::VoteRequest;
 
 use super::*;
-use crate::fsm;
 use crate::group::{Group, GroupConfig};
 use crate::network::{CallError, CallFuture, GroupNetwork};
 use crate::timekeeping::TimeConfig;

@@ -7,7 +7,9 @@
 use std::sync::Arc;
 
 use fleet_core::GroupId;
-use fleet_store::state::tables::EXCERPT;
+use fleet_model::command::{Batch, Command};
+use fleet_model::fsm::{Applied as CommandApplied, EntryPosition, Event};
+use fleet_store::tables::EXCERPT;
 use fleet_store::{SnapshotSource, StateRead, StateTransaction, Store};
 use openraft::storage::{RaftStateMachine, Snapshot};
 use openraft::{
@@ -17,12 +19,11 @@ use openraft::{
 use serde::{Deserialize, Serialize};
 use tokio::sync::broadcast;
 
-use crate::command::{Batch, Command};
-use crate::consensus::{self, AppliedTo, Entry, EntryOutcome, LogId, StorageError, StoredError, TypeConfig, VoterId};
+use crate::consensus::{AppliedTo, Entry, EntryOutcome, LogId, StorageError, StoredError, TypeConfig, VoterId};
 use crate::copies::holding::Holding;
 use crate::copies::recent::Recent;
-use crate::fsm::{Applied as CommandApplied, EntryPosition, Event};
-use crate::snapshot::{self, Meta, SnapshotData};
+use crate::snapshot::{Meta, SnapshotData};
+use crate::{consensus, snapshot};
 
 /// Applies the commands of one entry. Deterministic. Only this function changes a state.
 pub type ApplyCommands =

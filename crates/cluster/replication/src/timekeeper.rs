@@ -1,16 +1,84 @@
 //! Decides which wall time a site believes, and what its leader writes into the log about time. Pure.
 //!
-//! Every node has a timekeeper. Followers take the leader's time. The leader looks for evidence, in this order:
+//! # The problem
 //!
-//! | evidence | the site's time |
+//! Timers, deadlines and schedules follow the wall clock, and wall clocks can be wrong. A machine with a dead battery
+//! starts in 1970, and a typing error moves a clock a year ahead. If the site believed that clock, a year of timers
+//! would fire at once, and all old jobs would be deleted. But a site that really was off for a month must catch up.
+//!
+//! So a site has one time. Every node has a [`Timekeeper`], which advances that time with the monotonic clock. The
+//! leader decides which jumps to believe, and the followers take its time.
+//!
+//! # Terms
+//!
+//! - Two clocks *agree* if they differ by at most 30 seconds ([`TOLERANCE`]). A larger change is a *jump*.
+//! - A clock before the year 2026 is *impossible*.
+//! - A [`Gap`] is a step of more than 15 minutes between the times of two commands in the log.
+//! - A gap is on *probation* until the leader accepts it. Meanwhile, timers count only up to the start of the gap,
+//!   which is `probation_from`.
+//! - The site's time is a *guess* while it merely continues the time of the log, because no clock is believable.
+//! - *Counted time* is the progress of the leaders' monotonic clocks. Jobs and events age by it, and not by the wall
+//!   clock.
+//!
+//! # Which time the leader believes
+//!
+//! In each round, the leader collects the clocks of the other nodes. The first rule that applies decides:
+//!
+//! 1. **A confirmed time holds at once.** A majority of the voters confirms it if they agree, and are at least two. If
+//!    there is only one voter, all nodes count. Without a majority, the system's time synchronization confirms it. An
+//!    operator can also confirm the leader's clock, unless a majority disagrees.
+//! 2. **The leader's wall clock holds while it agrees with the site's time.** It also does so after the process was
+//!    frozen, because the monotonic clock has advanced equally.
+//! 3. **A guess gives way to the wall clock,** if that is possible and at most 30 seconds earlier. Every node starts
+//!    with a guess, so a start accepts any later time, but a gap goes on probation. A jump during the probation of an
+//!    unconfirmed gap withdraws that gap: the time returns to its start, and is a guess again.
+//! 4. **A jump back holds after five minutes,** if it only takes back a gap that was accepted without proof.
+//! 5. **Any other jump is ignored.** The time continues by the monotonic clock.
+//!
+//! The leader reports up to 16 clocks that disagree with the site's time, including its own, each with its lead. It
+//! reports a member as silent from 30 seconds after the first round that the member missed, until it replies. It hands
+//! over to another voter if the majority disagrees with its clock, or if its clock is impossible and that voter's is
+//! not.
+//!
+//! A follower adds half of the round trip to the leader's time. Its time is not *set* before the first reply, and it
+//! runs no jobs until then.
+//!
+//! # What the leader writes
+//!
+//! A round proposes at most one [`TimeCommand`], the first that applies:
+//!
+//! | command | is proposed if |
 //! |---|---|
-//! | a majority of the voters, the system's time synchronization, or an operator | is theirs, at once |
-//! | the leader's wall clock agrees with its monotonic clock | follows that wall clock |
-//! | the wall clock is later than the log, and the site may have been off | follows it; a large gap is on probation, which lasts while a voter contradicts it |
-//! | the wall clock has taken back a gap that nothing had confirmed | follows it, after a probation |
-//! | none | continues by the monotonic clock |
+//! | `BeginAfterGap`, or else a `Count` of zero | the log has no timeline yet. After an upgrade, the first one records an unconfirmed gap between the log and the start. |
+//! | `SetBack` | the log is more than 2 seconds ahead of the site's time. It names the time of the log. |
+//! | `Count` | 5 minutes have passed since this node saw the count change, or the next command would open a gap. It adds 99 % of the elapsed time, of which at most 10 minutes count. |
+//! | `AcceptGap`, proven | the log has a gap, and the time is confirmed, or this node's monotonic clock has run through the gap. |
+//! | `AcceptGap`, unproven | 5 minutes ([`PROBATION`]) have passed since the end of the gap, and no voter has contradicted it for as long. |
+//! | `Guess` | the log has no gap, and the time has begun or ceased to be a guess. |
+//! | `Confirm` | the log has no gap, and the time is confirmed after an unproven gap. |
 //!
-//! None of this deletes data. For that, the leader adds the progress of its monotonic clock to the log.
+//! A voter *contradicts* a gap if its clock is more than 15 minutes behind the site's time. There is one exception:
+//! a clock that shows more than 30 seconds before the start of the gap is refuted by the log, and does not count.
+//!
+//! # A worked case
+//!
+//! The log of a single node ends on 1 March 2030 at 12:00. The node restarts, and its clock wrongly shows 1 March 2031,
+//! 12:00. By rule 3 it believes that clock. Its first `Count` brings a gap of 365 days into the log, and timers stay at
+//! 12:00 in 2030.
+//!
+//! - Suppose that two minutes later, somebody sets the clock to 12:10 in 2030. The gap is withdrawn, the leader
+//!   proposes `SetBack`, and no timer has fired early.
+//! - Suppose that nobody does. After five minutes, the leader proposes an unproven `AcceptGap`. A year of timers fires,
+//!   but old jobs have aged by only these five minutes. A later correction still holds, by rule 4.
+//!
+//! If the clock had jumped while the node was running, rule 5 would have ignored it. If it had started in 1970, the
+//! site would have continued from 12:00 in 2030 as a guess.
+//!
+//! # Invariants
+//!
+//! - Once the log has a timeline, only `SetBack` moves its time backwards.
+//! - A gap fires no timer before it is proven or its probation has ended.
+//! - No jump of a wall clock makes a job or an event older.
 
 mod witnesses;
 
@@ -21,12 +89,11 @@ use fleet_core::site_clock::{Reading, SAME_TIME_WITHIN, SiteTime};
 use fleet_core::time::EARLIEST_POSSIBLE;
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, NodeId, Timestamp};
-use fleet_store::record::{Gap, Timeline};
-use fleet_store::state::{jobs, time};
+use fleet_model::time::command::TimeCommand;
+use fleet_model::time::record::{Gap, Timeline};
+use fleet_model::{jobs, time};
 use fleet_store::{Error, StateRead};
 use serde::{Deserialize, Serialize};
-
-use crate::command::TimeCommand;
 pub use witnesses::Witnesses;
 
 /// Clocks that differ by at most this much agree.
@@ -35,16 +102,18 @@ pub const TOLERANCE: Duration = Duration::from_secs(30);
 pub const PROBATION: Duration = Duration::from_secs(5 * 60);
 /// The interval at which the leader adds its count to the log. It is well below [`Gap::MIN`].
 pub const COUNT_EVERY: Duration = Duration::from_secs(5 * 60);
-/// The most that one count adds. After a suspend, the monotonic clock has its progress from a hardware clock.
+/// The most time that one count adds. After a suspend, the monotonic clock takes its progress from a hardware clock,
+/// which may be wrong.
 const COUNT_MAX: Duration = Duration::from_secs(10 * 60);
-/// How far the log may be ahead of the leader. Its time stands still meanwhile.
+/// How far the log may be ahead of the leader without a `SetBack`. The log's time stands still until the leader has
+/// caught up.
 const LOG_AHEAD_MAX: Duration = Duration::from_secs(2);
 /// Most wrong clocks that the leader names.
 const NAMED_MAX: usize = 16;
 /// After this time without a reply, the leader reports a member as silent.
 pub const SILENT_AFTER: Duration = Duration::from_secs(30);
 
-/// What the applied state says about time.
+/// The facts about time in the applied state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LoggedTime {
     /// The time of the last command.
@@ -80,7 +149,7 @@ pub struct LeaderTime {
     pub silent: BTreeSet<NodeId>,
 }
 
-/// What the leader must do after a round.
+/// The actions that a round demands of the leader.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Verdict {
     /// A command to propose.
@@ -96,28 +165,29 @@ pub struct Timekeeper {
     site: SiteTime,
     /// See [`LeaderTime::is_guess`].
     is_guess: bool,
-    /// Whether more than this machine's wall clock has confirmed the time since its last jump.
+    /// Whether a majority, the time synchronization or an operator has confirmed the time since its last jump.
     is_confirmed: bool,
-    /// The time of most voters in this node's last round as the leader.
+    /// The time on which a majority of the voters agreed in this node's last round as the leader.
     majority: Option<Reading>,
-    /// The time since which the monotonic clock has seen no jump.
+    /// The site's time right after its last jump. Since then, it has advanced with the monotonic clock.
     steady_since: Timestamp,
-    /// Since when the wall clock has been behind by an amount that an unconfirmed gap explains.
+    /// When the wall clock fell behind the site's time, if an unproven gap explains the difference.
     behind_since: Option<BootInstant>,
-    /// A gap at the start that the log cannot hold yet, because it has no timeline: its beginning, and the moment of the start.
+    /// The beginning of a gap between the log and this node's start. It is kept here while the log has no timeline that
+    /// could record it.
     first_gap: Option<Timestamp>,
     /// The counted time of the log, and when this node first saw it.
     counted: Option<(u64, BootInstant)>,
     /// When another voter's clock has last contradicted the gap on probation.
     contradicted_at: Option<BootInstant>,
     wrong_clocks: BTreeMap<NodeId, i64>,
-    /// Since when each member has not replied to this node as the leader.
+    /// For each member that does not reply to this leader, the first round that it has missed.
     unheard_since: BTreeMap<NodeId, BootInstant>,
     /// See [`LeaderTime::silent`].
     silent: BTreeSet<NodeId>,
 }
 
-/// Whether a right clock can show this time.
+/// Whether a correct clock could show this time.
 pub fn is_possible(reading: Reading) -> bool {
     reading.time >= EARLIEST_POSSIBLE
 }
@@ -129,7 +199,7 @@ pub fn lead_ms(clock: Reading, reference: Reading) -> i64 {
 }
 
 impl Timekeeper {
-    /// The belief of a node that starts with the clocks `own`.
+    /// The timekeeper of a node whose clocks show `own` at its start.
     pub fn start(probation: Duration, own: Reading, logged: &LoggedTime) -> Self {
         let mut keeper = Self {
             probation,
@@ -146,6 +216,7 @@ impl Timekeeper {
             unheard_since: BTreeMap::new(),
             silent: BTreeSet::new(),
         };
+
         if logged.timeline.is_none() && (is_possible(own) || own.time > logged.latest) {
             keeper.believe(own);
         }
@@ -174,14 +245,12 @@ impl Timekeeper {
     pub fn has_doubt(&self, own: Reading, logged: &LoggedTime) -> bool {
         let is_log_ahead = logged.latest.saturating_since(self.site.now(own)) > LOG_AHEAD_MAX;
         let is_on_probation = self.site.probation_from.is_some() || logged.gap().is_some();
-        !self.site.is_set
-            || self.site.reading.distance_to(own) > SAME_TIME_WITHIN
-            || is_on_probation
-            || logged.timeline.is_none()
-            || is_log_ahead
+        let is_own_clock_off = self.site.reading.distance_to(own) > SAME_TIME_WITHIN;
+        !self.site.is_set || is_own_clock_off || is_on_probation || logged.timeline.is_none() || is_log_ahead
     }
 
-    /// Whether only a second opinion can make the site believe this node's wall clock.
+    /// Whether a confirmation would change anything: a gap is on probation, or the site does not believe this node's
+    /// wall clock.
     pub fn needs_confirmation(&self, own: Reading) -> bool {
         self.site.probation_from.is_some() || self.site.reading.distance_to(own) > TOLERANCE
     }
@@ -208,7 +277,10 @@ impl Timekeeper {
         self.wrong_clocks = witnesses.others_than(self.site.reading).take(NAMED_MAX).collect();
         self.note_silence(witnesses);
         self.observe(own.at, logged);
-        if self.site.probation_from.is_some_and(|from| witnesses.contradict(from, self.site.reading)) {
+
+        let is_contradicted =
+            self.site.probation_from.is_some_and(|from| witnesses.contradict(from, self.site.reading));
+        if is_contradicted {
             self.contradicted_at = Some(own.at);
         }
         Verdict { command: self.command(own, logged), hands_over: witnesses.has_better_leader() }
@@ -221,9 +293,11 @@ impl Timekeeper {
             return;
         }
 
-        let leaders = Reading { time: reply.time.saturating_add(uncertainty), at: own.at };
-        let fits = |reading: &Reading| reading.distance_to(leaders) <= uncertainty + SAME_TIME_WITHIN / 2;
-        self.believe([own, self.site.reading].into_iter().find(fits).unwrap_or(leaders));
+        // The reply is imprecise, so prefer this node's wall clock or its previous reading if one of them fits.
+        let of_leader = Reading { time: reply.time.saturating_add(uncertainty), at: own.at };
+        let fits = |reading: &Reading| reading.distance_to(of_leader) <= uncertainty + SAME_TIME_WITHIN / 2;
+        let reading = [own, self.site.reading].into_iter().find(fits).unwrap_or(of_leader);
+        self.believe(reading);
         self.observe(own.at, logged);
 
         self.first_gap = self.first_gap.filter(|_| reply.probation_from.is_some());
@@ -244,14 +318,16 @@ impl Timekeeper {
         self.silent = silent.map(|(node, _)| *node).collect();
     }
 
-    /// Follows the machine's wall clock as far as it is believable without a second opinion.
+    /// Follows the machine's wall clock as far as it is believable without a confirmation. These are the rules 2 to 5
+    /// of the overview.
     fn consider_own_clock(&mut self, own: Reading, logged: &LoggedTime) {
         let behind_since = self.behind_since.take();
         if self.site.reading.distance_to(own) <= TOLERANCE {
             return self.believe(own);
         }
 
-        // A clock that changes during the probation has withdrawn its reading.
+        // A clock that jumps during the probation no longer supports the gap, so the time returns to the start of the
+        // gap.
         if let Some(from) = self.site.probation_from.or(logged.gap().map(|gap| gap.from))
             && !self.is_confirmed
             && self.site.reading.time_at(own.at) > from.saturating_add(Gap::MIN)
@@ -259,15 +335,19 @@ impl Timekeeper {
             self.believe(Reading { time: from, ..own });
             self.is_guess = true;
         }
+
         if !is_possible(own) {
             return;
         }
 
         let behind = self.site.reading.time_at(own.at).saturating_since(own.time);
         let unproven = Duration::from_millis(logged.timeline.map_or(0, |timeline| timeline.unproven_ms));
-        if self.is_guess && behind <= TOLERANCE {
+        let replaces_guess = self.is_guess && behind <= TOLERANCE;
+        let takes_back_gap = !behind.is_zero() && behind <= unproven + TOLERANCE;
+
+        if replaces_guess {
             self.believe(own);
-        } else if !behind.is_zero() && behind <= unproven + TOLERANCE {
+        } else if takes_back_gap {
             let since = *self.behind_since.insert(behind_since.unwrap_or(own.at));
             if own.at.saturating_since(since) >= self.probation {
                 self.believe(own);
@@ -280,6 +360,7 @@ impl Timekeeper {
         self.is_confirmed = true;
     }
 
+    /// Makes `reading` the site's time. After a jump, earlier confirmations no longer count.
     fn believe(&mut self, reading: Reading) {
         if self.site.reading.distance_to(reading) > TOLERANCE {
             self.steady_since = reading.time;
@@ -289,7 +370,7 @@ impl Timekeeper {
         self.is_guess = false;
     }
 
-    /// Updates what follows from the log: the start of the count, and the probation.
+    /// Takes note of the log's timeline: when its count has last changed, and whether a gap is on probation.
     fn observe(&mut self, now: BootInstant, logged: &LoggedTime) {
         let Some(timeline) = logged.timeline else { return self.observe_first_gap(now) };
         self.first_gap = None;
@@ -302,18 +383,20 @@ impl Timekeeper {
         self.site.probation_from = timeline.gap.or(coming).map(|gap| gap.from);
     }
 
-    /// Keeps the probation after the first start with data of an earlier release. With a timeline, the log takes it over.
+    /// Keeps a gap on probation while the log has no timeline, as at the first start with the data of an earlier
+    /// release.
     fn observe_first_gap(&mut self, now: BootInstant) {
         let is_gap = |from: &Timestamp| Gap::between(*from, self.site.reading.time_at(now)).is_some();
         self.first_gap = self.first_gap.filter(|from| !self.is_confirmed && is_gap(from));
         self.site.probation_from = self.first_gap;
     }
 
-    /// Whether more than one reading of one wall clock says that the time since `from` has passed.
+    /// Whether the time since `from` has provably passed: it is confirmed, or the monotonic clock has run through it.
     fn has_proof_since(&self, from: Timestamp) -> bool {
         self.is_confirmed || self.steady_since <= from.saturating_add(TOLERANCE)
     }
 
+    /// The most urgent command that is due. The overview lists them in this order.
     fn command(&self, own: Reading, logged: &LoggedTime) -> Option<TimeCommand> {
         let Some((counted_ms, counted_at)) = self.counted else {
             let after_gap = self.first_gap.map(|from| TimeCommand::BeginAfterGap { from });
@@ -333,12 +416,15 @@ impl Timekeeper {
         }
 
         let Some(gap) = logged.gap() else {
-            if logged.timeline.is_some_and(|timeline| timeline.guessed_since.is_some() != self.is_guess) {
+            let has_guess_changed =
+                logged.timeline.is_some_and(|timeline| timeline.guessed_since.is_some() != self.is_guess);
+            if has_guess_changed {
                 return Some(TimeCommand::Guess { is_guess: self.is_guess });
             }
             let is_unproven = logged.timeline.is_some_and(|timeline| timeline.unproven_ms > 0);
             return (is_unproven && self.is_confirmed).then_some(TimeCommand::Confirm);
         };
+
         let is_proven = self.has_proof_since(gap.from);
         let is_contradicted = self.contradicted_at.is_some_and(|at| own.at.saturating_since(at) < self.probation);
         let is_over = now.saturating_since(gap.to) >= self.probation && !is_contradicted;

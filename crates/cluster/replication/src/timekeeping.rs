@@ -1,8 +1,8 @@
-//! Carries out the timekeeper's decisions: compares the clocks of the members, proposes the commands about time, and sets
-//! this node's clock of the site.
+//! Carries out the decisions of the [timekeeper](crate::timekeeper): compares the clocks of the members, proposes the
+//! commands about time, and sets this node's clock of the site.
 //!
-//! Whoever asks for a time also measures how long the reply took. So a process that was frozen takes no old reply for a
-//! wrong clock.
+//! A node that asks for a time also measures how long the reply takes, and drops a slow reply. Otherwise, a process
+//! that was frozen would mistake an old reply for a wrong clock.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
@@ -11,13 +11,14 @@ use std::time::Duration;
 
 use fleet_core::site_clock::Reading;
 use fleet_core::{BootInstant, Clock, NodeId};
+use fleet_model::command::Action;
+use fleet_model::time::command::TimeCommand;
 use fleet_store::Store;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::command::{Action, TimeCommand};
 use crate::consensus::Raft;
-use crate::copies::BRIEFED_EVERY;
+use crate::copies::EXCERPT_SYNC_EVERY;
 use crate::leadership::propose_own;
 use crate::member::Member;
 use crate::network::exchange;
@@ -26,11 +27,11 @@ use crate::status::Status;
 use crate::timekeeper::{LoggedTime, PROBATION, TOLERANCE, Witnesses};
 use crate::wire::{Request, Response};
 
-/// Time between two looks at the machine's clock and the log.
+/// Time between two checks of the machine's clock and the log.
 const TICK: Duration = Duration::from_millis(250);
 /// Time between two rounds.
 const ROUND_EVERY: Duration = Duration::from_secs(5);
-/// The same while something is in doubt.
+/// Time between two rounds while the timekeeper has a doubt, such as a gap on probation.
 const DOUBTFUL_ROUND_EVERY: Duration = Duration::from_millis(500);
 /// Time between two questions to the system's time synchronization.
 const SYNCHRONIZATION_EVERY: Duration = Duration::from_secs(10);
@@ -41,7 +42,7 @@ pub type SynchronizedTime = fn() -> Pin<Box<dyn Future<Output = Option<Reading>>
 /// How a group treats wall clocks.
 #[derive(Clone, Copy, Debug)]
 pub struct TimeConfig {
-    /// How long an unconfirmed gap fires nothing.
+    /// How long an unconfirmed gap is on probation, so that it fires no timers.
     pub probation: Duration,
     /// The system's time synchronization, if there is a way to ask it.
     pub synchronized_time: Option<SynchronizedTime>,
@@ -53,7 +54,7 @@ impl Default for TimeConfig {
     }
 }
 
-/// The task.
+/// The task that runs the rounds of this node, as the leader or as a follower.
 pub(crate) struct Timekeeping {
     pub(crate) member: Arc<Member>,
     pub(crate) raft: Raft,
@@ -75,7 +76,10 @@ impl Timekeeping {
             let own = self.member.clock.machine_reading();
             let has_doubt = self.member.timekeeper().has_doubt(own, &logged);
             let pause = if has_doubt { DOUBTFUL_ROUND_EVERY } else { ROUND_EVERY };
-            if last_round.is_none_or(|(earlier, at)| earlier != roles || own.at.saturating_since(at) >= pause) {
+            let is_round_due =
+                last_round.is_none_or(|(earlier, at)| earlier != roles || own.at.saturating_since(at) >= pause);
+
+            if is_round_due {
                 last_round = Some((roles, own.at));
                 match roles {
                     Roles { serving_term: Some(term), .. } => {
@@ -93,7 +97,7 @@ impl Timekeeping {
 
             let change = self.status.wait_for(|status| status.is_stopped() || Roles::of(status) != roles);
             let is_stopped = |changed: Result<watch::Ref<'_, Status>, _>| !changed.is_ok_and(|now| !now.is_stopped());
-            let tick = if has_doubt || self.member.holding.has_copy() { TICK } else { BRIEFED_EVERY };
+            let tick = if has_doubt || self.member.holding.has_copy() { TICK } else { EXCERPT_SYNC_EVERY };
             if tokio::time::timeout(tick, change).await.is_ok_and(is_stopped) {
                 return;
             }
@@ -109,7 +113,7 @@ impl Timekeeping {
 
     /// One round of the leader. Returns whether it has changed the log's time.
     async fn lead(&mut self, term: u64, synchronization_asked_at: &mut Option<BootInstant>) -> bool {
-        let without_copy = self.member.audience.lock().without_copy.clone();
+        let without_copy = self.member.recipients.lock().without_copy.clone();
         let others = self.ask_members(&without_copy).await;
         let synchronized = self.ask_synchronization(synchronization_asked_at).await;
         let Ok(logged) = self.logged() else { return false };
@@ -130,9 +134,11 @@ impl Timekeeping {
             }
             return false;
         };
+
         announce(command, &logged, self.member.clock.now());
         // A failed proposal is repeated in the next round.
         let is_applied = propose_own(&self.raft, &self.member, [Action::Time(command)]).await.is_some();
+
         // The index of the last applied entry may not be published yet.
         self.remembered = Remembered::default();
         is_applied && self.logged().is_ok_and(|later| later.timeline != logged.timeline)
@@ -168,12 +174,13 @@ impl Timekeeping {
         if is_recent || !self.member.timekeeper().needs_confirmation(own) {
             return None;
         }
+
         *asked_at = Some(own.at);
         ask().await
     }
 }
 
-/// Who leads. A change starts a round at once.
+/// The current leader, and the term if that is this node. A change starts a round at once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Roles {
     leader: Option<NodeId>,
@@ -186,6 +193,7 @@ impl Roles {
     }
 }
 
+/// The wall clock of `node`, dated to the middle of the round trip. `None` if the reply is missing or too slow.
 async fn ask_clock(member: Arc<Member>, node: NodeId) -> Option<(NodeId, Reading)> {
     let asked_at = member.clock.boot_now();
     let reply = exchange(&member, node, Request::WallClock, member.timing().group_lease).await;
@@ -195,6 +203,7 @@ async fn ask_clock(member: Arc<Member>, node: NodeId) -> Option<(NodeId, Reading
     (uncertainty < TOLERANCE / 4).then_some((node, Reading { time, at: asked_at.saturating_add(uncertainty) }))
 }
 
+/// Logs the commands that an operator should know about.
 fn announce(command: TimeCommand, logged: &LoggedTime, now: fleet_core::Timestamp) {
     match (command, logged.timeline.and_then(|timeline| timeline.gap)) {
         (TimeCommand::SetBack { from }, _) => tracing::warn!(%from, to = %now, "the site's time is set back"),

@@ -6,19 +6,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{BootInstant, Clock, Digest, NodeId};
+use fleet_model::command::{Action, COMMAND_VERSION};
+use fleet_model::members::record::NodeStanding;
+use fleet_model::{jobs, members};
 use fleet_store::Store;
-use fleet_store::record::NodeStanding;
-use fleet_store::state::{jobs, members};
+use fleet_store::tables::blob_uses;
 use openraft::{ChangeMembers, EmptyNode};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::autopilot::{self, Candidate, Change, Picture};
+use crate::autopilot::{Candidate, Change, Picture};
 use crate::blobs::Held;
-use crate::command::{Action, COMMAND_VERSION};
 use crate::consensus::{Raft, StoredError, VoterId, applied_index};
 use crate::error::Error;
-use crate::gate;
 use crate::leadership::propose_own;
 use crate::log_storage::LogMeter;
 use crate::member::Member;
@@ -26,9 +26,9 @@ use crate::network::exchange;
 use crate::promotion::{Promotion, promoted};
 use crate::remembered::Remembered;
 use crate::site_view::SiteView;
-use crate::snapshot;
 use crate::status::Status;
 use crate::wire::{Request, Response};
+use crate::{autopilot, gate, snapshot};
 
 /// Time between two checks.
 const TICK: Duration = Duration::from_millis(250);
@@ -116,7 +116,7 @@ impl Upkeep {
 
         let picture = self.picture(behind);
         if let Some(picture) = &picture {
-            self.member.audience.lock().without_copy = autopilot::without_copy(picture);
+            self.member.recipients.lock().without_copy = autopilot::without_copy(picture);
         }
         let term = self.status.borrow().term;
         if picture.as_ref().is_some_and(autopilot::should_step_down) && self.member.step_down(term) {
@@ -181,7 +181,7 @@ impl Upkeep {
         };
         let reader = self.store.reader(self.member.group)?;
         let applied = snapshot::applied_to(&reader)?.last.map_or(0, |last| last.index);
-        let is_named = |digest: Digest| jobs::blob_uses(&reader, digest).is_ok_and(|uses| uses > 0);
+        let is_named = |digest: Digest| blob_uses(&reader, digest).is_ok_and(|uses| uses > 0);
         let index = current.settle(self.member.clock.boot_now(), applied, is_named);
         *promotion = Some(current);
         Ok(index)
@@ -215,7 +215,7 @@ impl Upkeep {
         let (status, site) = (self.status.borrow().clone(), self.site.borrow().clone()?);
         let known = site.nodes.iter().filter_map(|node| Some((node.node, node.commands?)));
         let known = known.chain([(self.member.node, COMMAND_VERSION)]).collect();
-        let members = &(&status.voters() | &status.learners) | &self.member.audience.lock().without_copy;
+        let members = &(&status.voters() | &status.learners) | &self.member.recipients.lock().without_copy;
         gate::decide(gate, &members, &known)
     }
 

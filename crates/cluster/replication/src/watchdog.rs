@@ -12,6 +12,7 @@ use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, Digest, GroupId, NodeId};
 
 use crate::consensus::LogId;
+use crate::contact::Contact;
 use crate::wire::PollAnswer;
 
 /// How often the time for the next election is doubled after failed ones. With five voters, the first one gets 1.6 s.
@@ -79,8 +80,7 @@ pub fn should_poll(outlook: &Outlook, timing: &Timing) -> bool {
         return false;
     }
     let rank_step = timing.rank_step(all.len());
-    // A running election gets the time of two ranks before another one may start.
-    if outlook.tried_at.is_some_and(|at| outlook.now.saturating_since(at) < rank_step * 2) {
+    if is_candidate(outlook.tried_at, outlook.now, rank_step) {
         return false;
     }
     if all.len() == 1 {
@@ -90,6 +90,24 @@ pub fn should_poll(outlook: &Outlook, timing: &Timing) -> bool {
     let since = outlook.heard.map_or(outlook.started_at, |(_, at)| at.max(outlook.started_at));
     let silence = outlook.now.saturating_since(since);
     silence > timing.group_lease + rank_step * rank(outlook, &all) && is_round_over(outlook, rank_step, &all)
+}
+
+/// Whether this voter's own election is running. It gets the time of two ranks before another one may start.
+fn is_candidate(tried_at: Option<BootInstant>, now: BootInstant, rank_step: Duration) -> bool {
+    tried_at.is_some_and(|at| now.saturating_since(at) < rank_step * 2)
+}
+
+/// The silence that this voter reports to a poll, in milliseconds.
+///
+/// A candidate reports none, so it encourages no rival. It must store its vote before it asks for others, and on a busy
+/// disk that takes until the next voter's turn. Two candidates would split the votes, and the robots would lose their leases.
+pub fn reported_silence_ms(contact: &Contact, now: BootInstant, rank_step: Duration) -> u64 {
+    if is_candidate(contact.tried_at(), now, rank_step) {
+        return 0;
+    }
+
+    let since = contact.last_heard().map_or(contact.started_at(), |(_, at)| at.max(contact.started_at()));
+    u64::try_from(now.saturating_since(since).as_millis()).unwrap_or(u64::MAX)
 }
 
 /// Whether another voter's election has had enough time. Each failed election doubles the time for the next one, up to

@@ -59,6 +59,22 @@ fn an_election_under_way_gets_its_time() {
 }
 
 #[test]
+fn candidate_encourages_no_rival_while_it_stores_its_vote() {
+    let timing = Timing::LAN;
+    let mut candidate = Contact::new(at(0));
+    let rival_stands = |candidate: &Contact, now_ms| {
+        let silence_ms = reported_silence_ms(candidate, at(now_ms), timing.rank_step(3));
+        let answers = [(node(2), PollAnswer { silence_ms, last_log: None, leads: false })].into();
+        should_elect(&Outlook { node: node(3), ..outlook(now_ms) }, None, &answers, timing.group_lease)
+    };
+    assert!(rival_stands(&candidate, 760), "the first voter has not tried");
+
+    candidate.tried(at(690));
+    assert!(!rival_stands(&candidate, 760));
+    assert!(rival_stands(&candidate, 990), "the election has had its time");
+}
+
+#[test]
 fn failed_elections_extend_the_time_for_the_next_one() {
     let first = |in_vain: u64| {
         let asks = |now_ms: &u64| {

@@ -82,7 +82,7 @@ pub(crate) enum Request {
     /// The leader's question whether the node's disk has more free space than its reserve.
     HasRoom,
     /// Tells a node without a copy that the sender leads in `term`, and what has changed in its excerpt.
-    Briefing { term: u64, update: Option<ExcerptUpdate> },
+    ExcerptSync { term: u64, update: Option<ExcerptUpdate> },
     /// Like [`Self::SnapshotEnd`], for pieces that are an excerpt.
     ExcerptEnd { transfer: u64, pieces: u64, term: u64, mark: ExcerptMark },
     /// A request to the leader for rows, if possible from its state at the applied `index`.
@@ -182,6 +182,7 @@ pub(crate) enum Refusal {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PollAnswer {
     /// Time since the last contact with a leader, or since the start of the process if that is shorter, milliseconds.
+    /// It is zero during the voter's own election.
     pub silence_ms: u64,
     /// Its last log entry.
     pub last_log: Option<LogId>,

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use fleet_core::floors::FLOOR;
 use fleet_core::timing::Timing;
+use fleet_model::site::tables::SITE;
 use fleet_replication::autopilot::Change;
 use tokio::time::Instant;
 
 use crate::support::{GROUP, Site, applied_commands, command, is_not_leader, wait};
-use fleet_store::state::tables::SITE;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn single_voter_serves_immediately_after_a_power_loss() {
@@ -253,7 +253,7 @@ async fn commands_wait_until_the_gate_has_their_version() {
     group.check_gate(FLOOR).unwrap();
     assert_eq!(group.check_gate(next).unwrap_err().kind(), fleet_core::ErrorKind::FailedPrecondition);
     let raised = site.nodes[0].store.apply(GROUP, move |state| {
-        state.put(&SITE, &(), &fleet_store::record::Site { gate: next, ..Default::default() })
+        state.put(&SITE, &(), &fleet_model::site::record::Site { gate: next, ..Default::default() })
     });
     raised.await.unwrap();
     group.check_gate(next).unwrap();

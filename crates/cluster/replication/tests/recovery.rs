@@ -2,13 +2,14 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
 
-use crate::support::{GROUP, Site, applied_commands, command, wait};
 use fleet_core::NodeId;
+use fleet_model::jobs;
+use fleet_model::site::record::{Hold, Site as SiteRow};
+use fleet_model::site::tables::SITE;
 use fleet_replication::{recover, rejoin, unapplied};
-use fleet_store::record::{Hold, Site as SiteRow};
-use fleet_store::state::jobs;
-use fleet_store::state::tables::SITE;
 use fleet_store::{MemoryDisk, StateRead};
+
+use crate::support::{GROUP, Site, applied_commands, command, wait};
 
 /// The facts that a recovery writes in these tests.
 fn facts() -> Vec<(String, Vec<u8>)> {

@@ -3,8 +3,8 @@
 #![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
 
 use fleet_core::GroupId;
-use fleet_replication::command::Command;
-use fleet_replication::fsm::{Applied, EntryPosition};
+use fleet_model::command::Command;
+use fleet_model::fsm::{Applied, EntryPosition};
 use fleet_replication::{LogStorage, StateMachine, TypeConfig, VoterId};
 use fleet_store::{StateTransaction, Store};
 use openraft::StorageError;

@@ -5,7 +5,6 @@ mod support;
 mod blobs;
 mod chaos;
 mod failure;
-mod fsm_suite;
 mod leadership;
 mod recovery;
 mod storage;

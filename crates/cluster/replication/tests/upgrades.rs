@@ -7,10 +7,12 @@ use std::time::Duration;
 use fleet_core::floors::FLOOR;
 use fleet_core::timing::Timing;
 use fleet_core::{FleetId, SiteName};
-use fleet_replication::command::{Action, COMMAND_VERSION, Command, Outcome, QueueCommand};
-use fleet_replication::{Error, fsm};
-use fleet_store::record::{Founding, QueueRules};
-use fleet_store::state::{jobs, queues};
+use fleet_model::command::{Action, COMMAND_VERSION, Command, Outcome};
+use fleet_model::queues::command::QueueCommand;
+use fleet_model::queues::record::QueueRules;
+use fleet_model::site::record::Founding;
+use fleet_model::{fsm, jobs, queues};
+use fleet_replication::Error;
 
 use crate::support::{GROUP, Node, Site, command, wait};
 

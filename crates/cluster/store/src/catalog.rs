@@ -2,14 +2,15 @@
 //!
 //! `fleet-node` decides on changes. This module writes a change completely or not at all.
 
+pub(crate) mod entry;
+
 use redb::ReadableTable;
 
 use crate::codec::{decode, encode};
-use crate::database::{self, CATALOG};
+use crate::database::CATALOG;
 use crate::pending::Pending;
-use crate::record::{CatalogContent, CatalogEntry, CatalogKey};
 use crate::writer::Urgency;
-use crate::{Error, Store};
+use crate::{CatalogContent, CatalogEntry, CatalogKey, Error, Store, database};
 
 /// Approximate size of an entry without its content, bytes. Limits the size of a commit.
 const ENTRY_BYTES: usize = 256;
@@ -76,11 +77,10 @@ impl Store {
 
 #[cfg(test)]
 mod tests {
-    use fleet_core::{Digest, NodeId, SiteName, Timestamp};
+    use fleet_core::{Digest, NodeId, SiteName, Timestamp, WorkflowName};
 
     use super::*;
-    use crate::MemoryDisk;
-    use crate::record::{CatalogStamp, CatalogTime, SignedBy, WorkflowName};
+    use crate::{CatalogStamp, CatalogTime, MemoryDisk, SignedBy};
 
     fn key(version: &str) -> CatalogKey {
         let part = |text: &str| text.to_owned();

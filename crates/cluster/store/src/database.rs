@@ -38,7 +38,7 @@ const BYTE_TABLES: [ByteTable; 8] = [LOG, LOG_FACTS, STATE, MEMBERS, BLOBS, CATA
 /// The schema of a new file. Every release opens it.
 const SCHEMA_FIRST: u32 = 1;
 /// The newest schema that this program opens. A later schema is the version of the newest commands that the file may have.
-pub const SCHEMA_VERSION: u32 = crate::since::NUMBERED_FIELDS;
+pub const SCHEMA_VERSION: u32 = 20;
 /// Meta row with the schema version, big-endian.
 const SCHEMA_ROW: &str = "schema_version";
 /// Meta row with the node's id.

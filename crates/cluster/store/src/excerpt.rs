@@ -1,67 +1,25 @@
 //! The part of the state that a node without a copy keeps: what it needs to check callers, run services and watch triggers,
 //! also while it is cut off. It has nothing about jobs.
 //!
-//! An excerpt uses the same rows as a whole state, so the same queries read it. One further row marks it, and a query for
-//! anything else then fails instead of finding nothing.
+//! The declaration of each table says which of its rows belong to the excerpt. They are the same rows as in a whole state, so the
+//! same queries read them. One further row marks an excerpt, and a query for anything else then fails instead of finding nothing.
 
 use std::collections::BTreeSet;
 use std::ops::Bound;
 
-use fleet_core::{GroupId, NodeId};
+use fleet_core::GroupId;
 use serde::{Deserialize, Serialize};
 
-use crate::codec::Record;
 use crate::pending::Pending;
-use crate::snapshot::{self, StateChunk};
-use crate::state::tables::{self, EXCERPT, LISTENERS, SITE};
+use crate::snapshot::StateChunk;
+use crate::table::{InExcerpt, TableLayout};
+use crate::tables::{EXCERPT, ExcerptMark};
 use crate::transaction::{StateRead, StateReader, end_of_prefix};
 use crate::writer::Urgency;
-use crate::{Error, Store};
+use crate::{Error, Store, snapshot};
 
-/// The tables that an excerpt has completely.
-const TABLES: [u8; 22] = [
-    SITE.number(),
-    tables::NODES.number(),
-    tables::TRUST.number(),
-    tables::KEYRING.number(),
-    tables::SITES.number(),
-    tables::REMOVED_SITES.number(),
-    tables::SUBSCRIPTIONS.number(),
-    tables::TASK_AUDIENCE.number(),
-    tables::QUEUES.number(),
-    tables::SCHEDULES.number(),
-    tables::EVENT_SCHEDULES.number(),
-    tables::FOLLOWING_SCHEDULES.number(),
-    tables::TRIGGERS.number(),
-    tables::SEEN_FILES.number(),
-    tables::ACCESS.number(),
-    tables::POLICIES.number(),
-    tables::POLICY_SHARES.number(),
-    tables::DOCUMENTS.number(),
-    tables::DOCUMENT_COUNTS.number(),
-    tables::TIMELINE.number(),
-    tables::COUNTED_TIME.number(),
-    tables::PATIENCE.number(),
-];
-/// It also has the listeners for types of events with this start, because a robot reports its tasks only if there are some.
-const TASK_EVENTS: &[u8] = b"io.serverlessworkflow.task.";
 /// Rows per read of a piece.
 const ROWS_PER_STEP: usize = 16;
-
-/// Marks a state as an excerpt, and says from which state it was taken.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ExcerptMark {
-    /// Index of the last entry that was applied to that state.
-    pub index: u64,
-    /// The voters. During a change there are two sets, the newer one last.
-    pub voter_sets: Vec<BTreeSet<NodeId>>,
-    /// The other nodes with a copy.
-    pub learners: BTreeSet<NodeId>,
-}
-
-impl Record for ExcerptMark {
-    const NAME: &'static str = "mark of an excerpt";
-}
 
 /// What brings an excerpt up to date.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -77,23 +35,24 @@ pub struct ExcerptUpdate {
 /// A key that starts with its table's number, and its record. A removed row has none.
 pub type ChangedRow = (Vec<u8>, Option<Vec<u8>>);
 
-/// Whether an excerpt has the rows whose keys start with `key`, which starts with the table's number.
-pub(crate) fn covers(key: &[u8]) -> bool {
-    let Some((table, rest)) = key.split_first() else { return false };
-    TABLES.contains(table) || (*table == LISTENERS.number() && rest.starts_with(TASK_EVENTS))
-}
-
-/// Whether a change of the row `key` is worth an update. Each command changes the counters of the site, so their row
-/// only accompanies other updates.
-pub(crate) fn is_news(key: &[u8]) -> bool {
-    covers(key) && key != [SITE.number()]
+/// The beginning of the keys of `table` that an excerpt has, from the table's number on.
+fn excerpt_prefix(table: &TableLayout) -> Option<Vec<u8>> {
+    match table.excerpt {
+        InExcerpt::No => None,
+        InExcerpt::Whole | InExcerpt::WithOthers => Some(vec![table.number]),
+        InExcerpt::Prefix(prefix) => Some([&[table.number], prefix].concat()),
+    }
 }
 
 impl StateReader {
-    /// Like [`Self::chunk`], with only the rows of an excerpt.
-    pub fn excerpt_chunk(&self, after: Option<&[u8]>, bytes_max: usize) -> Result<StateChunk, Error> {
-        let mut prefixes: BTreeSet<Vec<u8>> = TABLES.iter().map(|table| vec![*table]).collect();
-        prefixes.insert([&[LISTENERS.number()], TASK_EVENTS].concat());
+    /// Like [`Self::chunk`], with only the rows of `tables` that an excerpt has.
+    pub fn excerpt_chunk(
+        &self,
+        tables: &[TableLayout],
+        after: Option<&[u8]>,
+        bytes_max: usize,
+    ) -> Result<StateChunk, Error> {
+        let prefixes: BTreeSet<Vec<u8>> = tables.iter().filter_map(excerpt_prefix).collect();
 
         let group_bytes = self.group().as_bytes().len();
         let mut last = self.stored_key(after.unwrap_or_default());
@@ -118,10 +77,17 @@ impl StateReader {
     }
 
     /// The rows for an update after changes of `keys`. `None` if they have more than `bytes_max`.
-    pub fn changed_rows(&self, keys: BTreeSet<Vec<u8>>, bytes_max: usize) -> Result<Option<Vec<ChangedRow>>, Error> {
+    pub fn changed_rows(
+        &self,
+        tables: &[TableLayout],
+        keys: BTreeSet<Vec<u8>>,
+        bytes_max: usize,
+    ) -> Result<Option<Vec<ChangedRow>>, Error> {
+        let companions = tables.iter().filter(|table| table.excerpt == InExcerpt::WithOthers);
+
         let mut rows = Vec::new();
         let mut bytes = 0;
-        for key in keys.into_iter().chain([vec![SITE.number()]]) {
+        for key in keys.into_iter().chain(companions.filter_map(excerpt_prefix)) {
             let record = self.raw_get(&self.stored_key(&key))?;
             bytes += key.len() + record.as_ref().map_or(0, Vec::len);
             if bytes > bytes_max {
@@ -182,7 +148,3 @@ impl Store {
         })
     }
 }
-
-#[cfg(test)]
-#[path = "excerpt_tests.rs"]
-mod tests;

@@ -11,8 +11,8 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use crate::Error;
 use crate::transaction::{RawRow, StateRead};
+use crate::{Error, StateReader};
 
 /// At most `limit` rows with `from <= key < to`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -37,8 +37,11 @@ impl Lookup {
         Self { from, to: to.to_vec(), limit, backwards }
     }
 
-    /// Its rows in `state`.
-    pub fn answer(&self, state: &impl StateRead) -> Result<Vec<RawRow>, Error> {
+    /// Its rows in `state`, which must be whole.
+    pub fn answer(&self, state: &StateReader) -> Result<Vec<RawRow>, Error> {
+        if state.is_excerpt()? {
+            return Err(Error::NoCopy);
+        }
         state.raw_range(Bound::Included(&self.from), &self.to, self.limit, self.backwards)
     }
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use data_encoding::HEXLOWER;
 use fleet_core::{Digest, GroupId};
 use redb::Database;
 
@@ -32,11 +33,7 @@ impl<'a> LostEntries<'a> {
 
     /// The name of this loss. Each attempt to open the store gets the same one, and no later loss has it.
     pub fn name(&self) -> String {
-        Digest::of(self.round).0[..NAME_CHARACTERS / 2]
-            .iter()
-            .map(|byte| format!("{byte:02x}"))
-            .collect::<Vec<_>>()
-            .concat()
+        HEXLOWER.encode(&Digest::of(self.round).0[..NAME_CHARACTERS / 2])
     }
 
     /// The state of `group` at the last checkpoint.

@@ -17,58 +17,86 @@
 //!
 //! A type that is new needs none of this: it is a protocol buffer from the start, and is stored as [`Numbered`].
 
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::mem;
 use std::ops::{Deref, DerefMut};
 
-use prost::Message;
+use prost::encoding::DecodeContext;
+use prost::{DecodeError, Message, encoding};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 
-use crate::record::Payload;
-use crate::record::batch::{AddedBatchFile, RowDigests};
-use crate::record::queue::AddedQueueRules;
-use crate::record::schedule::AddedScheduleChange;
-use crate::record::trigger::AddedFiring;
-use crate::since;
+use crate::Payload;
 
-/// The numbered fields of all parts of one record or command. Each type with an [`Added`] has a place here.
-#[derive(Clone, PartialEq, Eq, Message)]
+/// The numbered fields of all parts of one record or command. It is encoded as a protocol buffer with one field for each place.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Additions {
-    /// The fields of `QueueRules`.
-    #[prost(message, optional, tag = "1")]
-    pub queue_rules: Option<AddedQueueRules>,
-    /// The fields of `BatchFile`.
-    #[prost(message, optional, tag = "9")]
-    pub batch_file: Option<AddedBatchFile>,
-    /// The fields of the command that opens a batch.
-    #[prost(message, optional, tag = "10")]
-    pub row_digests: Option<RowDigests>,
-    /// The fields of the commands that create, change or pause a schedule.
-    #[prost(message, optional, tag = "8")]
-    pub schedule_change: Option<AddedScheduleChange>,
-    /// The fields of the command that fires a trigger.
-    #[prost(message, optional, tag = "7")]
-    pub firing: Option<AddedFiring>,
+    /// The encoded fields, by their [`AddedFields::PLACE`].
+    places: BTreeMap<u32, Vec<u8>>,
+    /// The newest version among the fields that were taken out of a value.
+    version: u32,
 }
 
 impl Additions {
     /// The numbered fields that `value` sets.
     pub fn of<T: Extensible>(value: &T) -> Self {
         // Nearly all values fit, and need no copy.
-        if released_size(value).is_some() { Self::default() } else { Extended::of(value.clone()).additions.0 }
+        if released_size(value).is_some() { Self::default() } else { Extended::of(value.clone()).additions }
     }
 
     /// The oldest version of commands that knows all these fields; 0 if there are none.
     pub fn version(&self) -> u32 {
-        let Self { queue_rules, batch_file, row_digests, schedule_change, firing } = self;
-        let versions = [
-            queue_rules.as_ref().map(AddedQueueRules::version),
-            batch_file.as_ref().map(|_| since::CONTINUED_ROWS),
-            row_digests.as_ref().map(|_| since::CONTINUED_ROWS),
-            schedule_change.as_ref().map(|_| since::WAITING_STARTS),
-            firing.as_ref().map(|_| since::WAITING_STARTS),
-        ];
-        versions.into_iter().flatten().max().unwrap_or(0)
+        self.version
     }
+}
+
+impl Serialize for Additions {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut bytes = Vec::new();
+        for (place, fields) in &self.places {
+            encoding::bytes::encode(*place, fields, &mut bytes);
+        }
+        serializer.serialize_bytes(&bytes)
+    }
+}
+
+impl<'de> Deserialize<'de> for Additions {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let Payload(mut rest) = Payload::deserialize(deserializer)?;
+
+        let mut additions = Self::default();
+        while !rest.is_empty() {
+            let (place, wire_type) = encoding::decode_key(&mut rest).map_err(de::Error::custom)?;
+            let Entry::Vacant(entry) = additions.places.entry(place) else {
+                return Err(de::Error::custom("two parts have the same place"));
+            };
+            let fields = entry.insert(Vec::new());
+            encoding::bytes::merge(wire_type, fields, &mut rest, DecodeContext::default())
+                .map_err(de::Error::custom)?;
+        }
+        Ok(additions)
+    }
+}
+
+/// The protocol buffer in an [`Added`].
+pub trait AddedFields: Message + Default + PartialEq {
+    /// Its number in [`Additions`]. It never changes, and differs from those of the other parts of the same record or command.
+    const PLACE: u32;
+
+    /// The oldest version of commands that knows every field in use. It is asked only if some field is set.
+    fn version(&self) -> u32;
+}
+
+/// A protocol buffer that is stored as a [`Numbered`] record.
+pub trait NumberedRecord: Message + Default + Clone {
+    /// Name of the record in errors.
+    const NAME: &'static str;
+}
+
+/// The fields in `bytes`. prost skips a field that it does not know, at any depth, so the result would have fewer bytes.
+fn decode_known<Fields: Message + Default>(bytes: &[u8]) -> Result<Option<Fields>, DecodeError> {
+    let fields = Fields::decode(bytes)?;
+    Ok((fields.encoded_len() == bytes.len()).then_some(fields))
 }
 
 /// The size of `value` in its released encoding; `None` if it sets a numbered field.
@@ -86,11 +114,20 @@ pub trait Extensible: Clone + Serialize {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Added<Fields>(pub Fields);
 
-impl<Fields: Default + PartialEq> Added<Fields> {
-    /// Exchanges the fields with their `place` in [`Additions`], which stays empty for defaults.
-    pub fn swap(&mut self, place: &mut Option<Fields>) {
-        let own = mem::replace(&mut self.0, place.take().unwrap_or_default());
-        *place = Some(own).filter(|fields| *fields != Fields::default());
+impl<Fields: AddedFields> Added<Fields> {
+    /// Exchanges the fields with their place in `additions`, which stays empty for defaults. A place with unknown fields is left as
+    /// it is, so that the decoding fails.
+    pub fn swap(&mut self, additions: &mut Additions) {
+        let stored = additions.places.get(&Fields::PLACE).map_or(&[][..], Vec::as_slice);
+        let Ok(Some(stored)) = decode_known(stored) else { return };
+
+        let own: Fields = mem::replace(&mut self.0, stored);
+        if own == Fields::default() {
+            additions.places.remove(&Fields::PLACE);
+        } else {
+            additions.version = additions.version.max(own.version());
+            additions.places.insert(Fields::PLACE, own.encode_to_vec());
+        }
     }
 }
 
@@ -136,13 +173,8 @@ impl<Fields: Message> Serialize for Numbered<Fields> {
 impl<'de, Fields: Message + Default> Deserialize<'de> for Numbered<Fields> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let bytes = Payload::deserialize(deserializer)?;
-        let fields = Fields::decode(bytes.as_slice()).map_err(de::Error::custom)?;
-
-        // prost skips a field that it does not know, at any depth. The value then has fewer bytes than it was read from.
-        if fields.encoded_len() != bytes.as_slice().len() {
-            return Err(de::Error::custom("a field has an unknown number"));
-        }
-        Ok(Self(fields))
+        let fields = decode_known(bytes.as_slice()).map_err(de::Error::custom)?;
+        fields.map(Self).ok_or_else(|| de::Error::custom("a field has an unknown number"))
     }
 }
 
@@ -150,7 +182,7 @@ impl<'de, Fields: Message + Default> Deserialize<'de> for Numbered<Fields> {
 #[derive(Debug, Serialize)]
 pub struct Extended<T> {
     released: T,
-    additions: Numbered<Additions>,
+    additions: Additions,
 }
 
 impl<T: Extensible> Extended<T> {
@@ -158,7 +190,7 @@ impl<T: Extensible> Extended<T> {
     pub fn of(mut value: T) -> Self {
         let mut additions = Additions::default();
         value.swap_additions(&mut additions);
-        Self { released: value, additions: Numbered(additions) }
+        Self { released: value, additions }
     }
 }
 
@@ -168,10 +200,10 @@ pub struct Restored<T>(pub T);
 
 impl<'de, T: Extensible + Deserialize<'de>> Deserialize<'de> for Restored<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let (mut value, Numbered(mut additions)) = <(T, Numbered<Additions>)>::deserialize(deserializer)?;
+        let (mut value, mut additions) = <(T, Additions)>::deserialize(deserializer)?;
         value.swap_additions(&mut additions);
-        if additions != Additions::default() {
-            return Err(de::Error::custom("the value has no place for some numbered fields"));
+        if !additions.places.is_empty() {
+            return Err(de::Error::custom("some numbered fields are unknown or damaged"));
         }
         Ok(Self(value))
     }

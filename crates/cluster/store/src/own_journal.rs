@@ -10,14 +10,13 @@ use fleet_core::{Fence, JobId, Timestamp};
 use redb::ReadableTable;
 use serde::{Deserialize, Serialize};
 
-use crate::codec::{self, Record};
-use crate::database::{self, ByteRows, OWN_JOURNAL};
+use crate::codec::Record;
+use crate::database::{ByteRows, OWN_JOURNAL};
 use crate::key::StateKey;
 use crate::pending::Pending;
-use crate::record::JournalRecord;
 use crate::transaction::end_of_prefix;
 use crate::writer::Urgency;
-use crate::{Error, Store};
+use crate::{Error, Store, codec, database};
 
 /// Most refused journals that are kept. The oldest are dropped first.
 pub const REFUSED_JOURNALS_MAX: usize = 64;
@@ -56,14 +55,16 @@ impl Record for OwnJournal {
 
 impl Store {
     /// Stores `records` of `journal`, the first at position `from`. Completes after the sync.
-    pub fn write_own_journal(&self, journal: OwnJournal, from: u32, records: Vec<JournalRecord>) -> Pending<()> {
-        let bytes = records.iter().map(|record| usize::try_from(record.event.length()).unwrap_or(usize::MAX)).sum();
+    pub fn write_own_journal(&self, journal: OwnJournal, from: u32, records: &[impl Record]) -> Pending<()> {
+        let encoded: Result<Vec<Vec<u8>>, Error> = records.iter().map(codec::encode).collect();
+        let bytes = encoded.iter().flatten().map(Vec::len).sum();
+
         self.submit("write a robot's own journal", Urgency::Synced, bytes, move |tables| {
             let mut rows = tables.other(OWN_JOURNAL)?;
             let head = head_key(journal.job, journal.fence);
             insert(&mut rows, &head, &codec::encode(&journal)?)?;
-            for (position, record) in (from..).zip(&records) {
-                insert(&mut rows, &record_key(&head, position), &codec::encode(record)?)?;
+            for (position, record) in (from..).zip(encoded?) {
+                insert(&mut rows, &record_key(&head, position), &record)?;
             }
             Ok(())
         })
@@ -76,13 +77,13 @@ impl Store {
 
     /// At most `limit` records of the journal of `job` under `fence`, starting at position `from`, with their
     /// positions.
-    pub fn own_records(
+    pub fn own_records<R: Record>(
         &self,
         job: JobId,
         fence: Fence,
         from: u32,
         limit: usize,
-    ) -> Result<Vec<(u32, JournalRecord)>, Error> {
+    ) -> Result<Vec<(u32, R)>, Error> {
         let rows = database::read_table(&*self.database("read a robot's own journal")?, OWN_JOURNAL)?;
         let head = head_key(job, fence);
         let (start, end) = (record_key(&head, from), end_of_prefix(&head).unwrap_or_default());
@@ -210,8 +211,6 @@ fn heads(rows: &impl ReadableTable<&'static [u8], &'static [u8]>) -> Result<Vec<
 
 #[cfg(test)]
 mod tests {
-    use fleet_journal::event::Event;
-
     use super::*;
 
     fn journal(job: u8, index: u64) -> OwnJournal {
@@ -219,19 +218,19 @@ mod tests {
         OwnJournal { job: JobId::from_bytes([job; 16]), fence, finish_within_ms: 60_000, refused_at: None }
     }
 
-    fn record(at_ms: u64) -> JournalRecord {
-        JournalRecord::of_event(None, &Event::started(at_ms)).unwrap()
+    fn record(at_ms: u64) -> Timestamp {
+        Timestamp(at_ms)
     }
 
     #[test]
     fn own_journals_are_stored_and_deleted_by_job_and_fence() {
         let store = Store::in_memory().unwrap();
         let (first, second) = (journal(1, 5), journal(1, 6));
-        store.write_own_journal(first, 3, vec![record(3), record(4)]).wait().unwrap();
-        store.write_own_journal(second, 0, vec![record(0)]).wait().unwrap();
-        store.write_own_journal(first, 5, vec![record(5)]).wait().unwrap();
+        store.write_own_journal(first, 3, &[record(3), record(4)]).wait().unwrap();
+        store.write_own_journal(second, 0, &[record(0)]).wait().unwrap();
+        store.write_own_journal(first, 5, &[record(5)]).wait().unwrap();
         assert_eq!(store.own_journals().unwrap(), [first, second]);
-        let read = |from, limit| store.own_records(first.job, first.fence, from, limit).unwrap();
+        let read = |from, limit| store.own_records::<Timestamp>(first.job, first.fence, from, limit).unwrap();
         assert_eq!(read(0, 10), [(3, record(3)), (4, record(4)), (5, record(5))]);
         assert_eq!(read(4, 1), [(4, record(4))]);
         store.forget_own_journal(first.job, first.fence).wait().unwrap();
@@ -248,7 +247,7 @@ mod tests {
         );
         for index in 0..=REFUSED_JOURNALS_MAX as u64 {
             let journal = journal(1, index);
-            store.write_own_journal(journal, 0, vec![record(0), record(1)]).wait().unwrap();
+            store.write_own_journal(journal, 0, &[record(0), record(1)]).wait().unwrap();
             let kept = store.refuse_own_journal(journal.job, journal.fence, Timestamp(index)).wait().unwrap();
             let dropped = usize::from(index == REFUSED_JOURNALS_MAX as u64);
             assert_eq!(kept, Evidence { records: 2, dropped });
@@ -263,7 +262,7 @@ mod tests {
         let store = Store::in_memory().unwrap();
         let all = [journal(3, 1), journal(1, 2), journal(2, 3)];
         for journal in all {
-            store.write_own_journal(journal, 0, vec![record(0), record(1)]).wait().unwrap();
+            store.write_own_journal(journal, 0, &[record(0), record(1)]).wait().unwrap();
         }
         let refuse_within = |journal: OwnJournal, at, bytes_max| {
             let head = head_key(journal.job, journal.fence);

@@ -150,7 +150,7 @@ mod tests {
     use super::*;
     use crate::StateTable;
 
-    const NUMBERS: StateTable<u64, u64> = StateTable::new(201, "numbers");
+    const NUMBERS: StateTable<u64, u64> = StateTable::new(201, "numbers", crate::InExcerpt::No);
 
     impl Record for u64 {
         const NAME: &'static str = "number";

@@ -13,10 +13,10 @@ use parking_lot::{Mutex, MutexGuard};
 use redb::ReadableTable;
 
 use crate::blob::part_key;
-use crate::database::{self, BLOBS, Tables};
-use crate::state::jobs;
+use crate::database::{BLOBS, Tables};
+use crate::tables::blob_uses;
 use crate::writer::Urgency;
-use crate::{Error, Store};
+use crate::{Error, Store, database};
 
 /// Most blobs that one commit removes.
 const SWEPT_MAX: usize = 256;
@@ -64,7 +64,7 @@ impl Store {
             let swept = self.submit("remove blobs", Urgency::Readable, 0, move |tables| {
                 let mut removed = Vec::new();
                 for digest in part {
-                    if watched.lock().remove(&digest) && jobs::blob_uses(tables.state(group)?, digest)? == 0 {
+                    if watched.lock().remove(&digest) && blob_uses(tables.state(group)?, digest)? == 0 {
                         remove(tables, digest)?;
                         removed.push(digest);
                     }
@@ -96,7 +96,7 @@ impl Store {
             let removal = self.submit("remove blobs", Urgency::Readable, 0, move |tables| {
                 let recent = unused.stored_recently(now);
                 for digest in part.into_iter().filter(|digest| !recent.contains(digest)) {
-                    if jobs::blob_uses(tables.state(group)?, digest)? == 0 {
+                    if blob_uses(tables.state(group)?, digest)? == 0 {
                         remove(tables, digest)?;
                     }
                     unused.released.lock().remove(&digest);
@@ -119,7 +119,7 @@ impl Store {
             let (digest, part) = key.value().split_at_checked(32).unwrap_or_default();
             if let Ok(digest) = <[u8; 32]>::try_from(digest)
                 && part == [0; 4]
-                && (state.is_excerpt()? || jobs::blob_uses(&state, Digest(digest))? == 0)
+                && (state.is_excerpt()? || blob_uses(&state, Digest(digest))? == 0)
             {
                 unused.insert(Digest(digest));
             }
@@ -145,8 +145,8 @@ mod tests {
     use bytes::Bytes;
 
     use super::*;
-    use crate::record::BlobUse;
-    use crate::state::tables::BLOB_USES;
+    use crate::BlobUse;
+    use crate::tables::BLOB_USES;
 
     /// Runs `work` on this thread. The writer has its own.
     fn block_on<T>(work: impl Future<Output = T>) -> T {

@@ -6,67 +6,24 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::marker::PhantomData;
 use std::ops::Bound;
 use std::sync::OnceLock;
 
 use fleet_core::GroupId;
 use redb::{ReadableTable, Table};
 
-use crate::Error;
-use crate::codec::{self, Record};
-use crate::excerpt;
+use crate::codec::Record;
 use crate::fetched::{FetchedRows, Lookup};
 use crate::key::StateKey;
 use crate::open_file::StateView;
-use crate::state::tables::EXCERPT;
+use crate::table::{GROUP_AND_NUMBER_BYTES, InExcerpt, StateTable, TableLayout};
+use crate::tables::EXCERPT;
+use crate::{Error, codec};
 
 /// A row as stored: the key without group and table number, and the bytes of the record.
 pub type RawRow = (Vec<u8>, Vec<u8>);
 /// The redb table that holds the state rows, opened for writing.
 pub(crate) type StateRows<'txn> = Table<'txn, &'static [u8], &'static [u8]>;
-
-/// A table of rows with keys `K` and records `V`. Declare it as a constant. Its number in the file never changes.
-#[derive(Debug)]
-pub struct StateTable<K, V> {
-    number: u8,
-    name: &'static str,
-    content: PhantomData<fn() -> (K, V)>,
-}
-
-impl<K: StateKey, V: Record> StateTable<K, V> {
-    /// The table with `number`, which is unique in the state and never reused. Errors call it `name`.
-    pub const fn new(number: u8, name: &'static str) -> Self {
-        Self { number, name, content: PhantomData }
-    }
-
-    /// The table's number.
-    pub const fn number(&self) -> u8 {
-        self.number
-    }
-
-    /// The table's name.
-    pub const fn name(&self) -> &'static str {
-        self.name
-    }
-
-    /// The stored key of the row `key` of `group`.
-    fn locate(&self, group: GroupId, key: &impl StateKey) -> Vec<u8> {
-        let mut bytes = Vec::with_capacity(48);
-        bytes.extend_from_slice(group.as_bytes());
-        bytes.push(self.number);
-        key.encode_into(&mut bytes);
-        bytes
-    }
-
-    fn decode_row(&self, (key, value): &RawRow) -> Result<(K, V), Error> {
-        let mut rest = key.get(GROUP_AND_NUMBER_BYTES..).unwrap_or_default();
-        match (K::decode_from(&mut rest), rest.is_empty()) {
-            (Some(key), true) => Ok((key, codec::decode(value)?)),
-            _ => Err(Error::corrupt(self.name, "a key is malformed")),
-        }
-    }
-}
 
 /// Number of the row with the applied position. No table may use it.
 pub(crate) const APPLIED_NUMBER: u8 = 0;
@@ -76,9 +33,6 @@ fn applied_key(group: GroupId) -> Vec<u8> {
     key.push(APPLIED_NUMBER);
     key
 }
-
-/// Bytes before a row's own key.
-const GROUP_AND_NUMBER_BYTES: usize = 17;
 
 /// A stored key from its table's number on.
 fn without_group(key: &[u8]) -> &[u8] {
@@ -103,6 +57,9 @@ pub trait StateRead {
     /// first.
     fn raw_range(&self, from: Bound<&[u8]>, to: &[u8], limit: usize, backwards: bool) -> Result<Vec<RawRow>, Error>;
 
+    /// Fails if the rows of `table` whose stored keys begin with `key` are missing only because this is an excerpt.
+    fn check_held(&self, table: &TableLayout, key: &[u8]) -> Result<(), Error>;
+
     /// The applied position, as written by [`StateTransaction::put_applied`].
     fn applied(&self) -> Result<Option<Vec<u8>>, Error> {
         self.raw_get(&applied_key(self.group()))
@@ -110,7 +67,11 @@ pub trait StateRead {
 
     /// The record under `key`.
     fn get<K: StateKey, V: Record>(&self, table: &StateTable<K, V>, key: &K) -> Result<Option<V>, Error> {
-        self.raw_get(&table.locate(self.group(), key))?.map(|bytes| codec::decode(&bytes)).transpose()
+        let key = table.locate(self.group(), key);
+        match self.raw_get(&key)? {
+            Some(bytes) => codec::decode(&bytes).map(Some),
+            None => self.check_held(table.layout(), &key).map(|()| None),
+        }
     }
 
     /// At most `limit` rows whose keys start with `prefix` (the leading parts of the key's tuple, or `()` for all), in
@@ -129,6 +90,7 @@ pub trait StateRead {
             Some(key) if *key >= start => Bound::Excluded(key.as_slice()),
             _ => Bound::Included(start.as_slice()),
         };
+        self.check_held(table.layout(), start_of(from))?;
         self.raw_range(from, &end, limit, false)?.iter().map(|row| table.decode_row(row)).collect()
     }
 
@@ -140,7 +102,10 @@ pub trait StateRead {
         to: &impl StateKey,
         limit: usize,
     ) -> Result<Vec<(K, V)>, Error> {
-        let (start, end) = (table.locate(self.group(), from), table.locate(self.group(), to));
+        let start = table.locate(self.group(), from);
+        let end = table.locate(self.group(), to);
+        self.check_held(table.layout(), &start)?;
+
         let rows = self.raw_range(Bound::Included(&start), &end, limit, false)?;
         rows.iter().map(|row| table.decode_row(row)).collect()
     }
@@ -153,7 +118,10 @@ pub trait StateRead {
         to: &impl StateKey,
         limit: usize,
     ) -> Result<Vec<(K, V)>, Error> {
-        let (start, end) = (table.locate(self.group(), from), table.locate(self.group(), to));
+        let start = table.locate(self.group(), from);
+        let end = table.locate(self.group(), to);
+        self.check_held(table.layout(), &start)?;
+
         let rows = self.raw_range(Bound::Included(&start), &end, limit, true)?;
         rows.iter().map(|row| table.decode_row(row)).collect()
     }
@@ -166,6 +134,7 @@ pub trait StateRead {
     ) -> Result<Option<(K, V)>, Error> {
         let start = table.locate(self.group(), prefix);
         let end = end_of_prefix(&start).unwrap_or_default();
+        self.check_held(table.layout(), &start)?;
         self.raw_range(Bound::Included(&start), &end, 1, true)?.first().map(|row| table.decode_row(row)).transpose()
     }
 }
@@ -231,10 +200,10 @@ impl<'txn> StateTransaction<'txn> {
         std::mem::take(&mut self.excerpt_changes)
     }
 
-    fn note_change(&mut self, key: &[u8]) {
-        let key = without_group(key);
-        if excerpt::is_news(key) {
-            self.excerpt_changes.insert(key.to_vec());
+    fn note_change(&mut self, table: &TableLayout, key: &[u8]) {
+        let is_sent_alone = table.excerpt != InExcerpt::WithOthers && table.number != EXCERPT.number();
+        if is_sent_alone && table.is_in_excerpt(key) {
+            self.excerpt_changes.insert(without_group(key).to_vec());
         }
     }
 
@@ -249,7 +218,7 @@ impl<'txn> StateTransaction<'txn> {
         let key = table.locate(self.group, key);
         let replaced = self.rows.insert(&*key, &*bytes).map_err(|error| Error::database("write a state row", error))?;
         if replaced.is_none_or(|replaced| replaced.value() != bytes) {
-            self.note_change(&key);
+            self.note_change(table.layout(), &key);
         }
         Ok(())
     }
@@ -277,24 +246,26 @@ impl<'txn> StateTransaction<'txn> {
 
     /// Removes a row of an excerpt.
     pub(crate) fn remove_raw(&mut self, key: &[u8]) -> Result<(), Error> {
-        self.remove_stored(&[self.group.as_bytes().as_slice(), key].concat(), |_| ()).map(drop)
+        let key = [self.group.as_bytes().as_slice(), key].concat();
+        self.rows.remove(key.as_slice()).map_err(|error| Error::database("remove a state row", error))?;
+        Ok(())
     }
 
     /// Removes the row under `key`. Returns whether it existed.
     pub fn remove<K: StateKey, V: Record>(&mut self, table: &StateTable<K, V>, key: &K) -> Result<bool, Error> {
-        Ok(self.remove_stored(&table.locate(self.group, key), |_| ())?.is_some())
+        Ok(self.remove_stored(table.layout(), &table.locate(self.group, key), |_| ())?.is_some())
     }
 
     /// Removes the record under `key` and returns it.
     pub fn take<K: StateKey, V: Record>(&mut self, table: &StateTable<K, V>, key: &K) -> Result<Option<V>, Error> {
-        self.remove_stored(&table.locate(self.group, key), codec::decode)?.transpose()
+        self.remove_stored(table.layout(), &table.locate(self.group, key), codec::decode)?.transpose()
     }
 
-    fn remove_stored<T>(&mut self, key: &[u8], read: fn(&[u8]) -> T) -> Result<Option<T>, Error> {
+    fn remove_stored<T>(&mut self, table: &TableLayout, key: &[u8], read: fn(&[u8]) -> T) -> Result<Option<T>, Error> {
         let removed = self.rows.remove(key).map_err(|error| Error::database("remove a state row", error))?;
         let removed = removed.map(|bytes| read(bytes.value()));
         if removed.is_some() {
-            self.note_change(key);
+            self.note_change(table, key);
         }
         Ok(removed)
     }
@@ -311,6 +282,11 @@ impl StateRead for StateTransaction<'_> {
 
     fn raw_range(&self, from: Bound<&[u8]>, to: &[u8], limit: usize, backwards: bool) -> Result<Vec<RawRow>, Error> {
         read_range(&self.rows, from, to, limit, backwards)
+    }
+
+    /// Commands are applied only to a whole state.
+    fn check_held(&self, _table: &TableLayout, _key: &[u8]) -> Result<(), Error> {
+        Ok(())
     }
 }
 
@@ -346,17 +322,6 @@ impl StateReader {
         let is_marked = self.raw_get(&EXCERPT.locate(self.group, &()))?.is_some();
         Ok(*self.is_excerpt.get_or_init(|| is_marked))
     }
-
-    /// Fails if the rows that start with `key` are missing only because this is an excerpt.
-    fn check_held(&self, key: &[u8]) -> Result<(), Error> {
-        let key = without_group(key);
-        let is_always_held = key == [APPLIED_NUMBER] || key == [EXCERPT.number] || excerpt::covers(key);
-        if is_always_held || !self.is_excerpt()? {
-            return Ok(());
-        }
-        tracing::warn!(table = key.first(), "a query needs a table that this node has no copy of");
-        Err(Error::NoCopy)
-    }
 }
 
 impl StateRead for StateReader {
@@ -365,22 +330,25 @@ impl StateRead for StateReader {
     }
 
     fn raw_get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Error> {
-        let record = match &self.rows {
-            ReadRows::Stored(rows) => read_row(&**rows, key)?,
-            ReadRows::Fetched(rows) => rows.look_up(Lookup::row(key)).pop().map(|(_, record)| record),
-        };
-        if record.is_none() {
-            self.check_held(key)?;
+        match &self.rows {
+            ReadRows::Stored(rows) => read_row(&**rows, key),
+            ReadRows::Fetched(rows) => Ok(rows.look_up(Lookup::row(key)).pop().map(|(_, record)| record)),
         }
-        Ok(record)
     }
 
     fn raw_range(&self, from: Bound<&[u8]>, to: &[u8], limit: usize, backwards: bool) -> Result<Vec<RawRow>, Error> {
-        self.check_held(start_of(from))?;
         match &self.rows {
             ReadRows::Stored(rows) => read_range(&**rows, from, to, limit, backwards),
             ReadRows::Fetched(rows) => Ok(rows.look_up(Lookup::range(from, to, limit, backwards))),
         }
+    }
+
+    fn check_held(&self, table: &TableLayout, key: &[u8]) -> Result<(), Error> {
+        if table.is_in_excerpt(key) || !self.is_excerpt()? {
+            return Ok(());
+        }
+        tracing::warn!(table = table.number, "a query needs a table that this node has no copy of");
+        Err(Error::NoCopy)
     }
 }
 
@@ -389,7 +357,7 @@ mod tests {
     use super::*;
     use crate::Store;
 
-    const NUMBERS: StateTable<(u8, u64), u32> = StateTable::new(200, "numbers");
+    const NUMBERS: StateTable<(u8, u64), u32> = StateTable::new(200, "numbers", InExcerpt::No);
 
     impl Record for u32 {
         const NAME: &'static str = "number";

@@ -5,11 +5,9 @@
 
 use std::path::{Path, PathBuf};
 
-use fleet_core::{Digest, NodeId, SiteName, Timestamp};
+use fleet_core::{Digest, NodeId, SiteName, Timestamp, WorkflowName};
 use fleet_store::codec::{decode, encode};
-use fleet_store::record::{
-    CatalogContent, CatalogEntry, CatalogKey, CatalogStamp, CatalogTime, Payload, SignedBy, WorkflowName,
-};
+use fleet_store::{CatalogContent, CatalogEntry, CatalogKey, CatalogStamp, CatalogTime, Payload, SignedBy};
 
 fn fixture(version: u32) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(format!("catalog-{version}.txt"))

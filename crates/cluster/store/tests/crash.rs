@@ -8,11 +8,11 @@ use std::process::{Command, Stdio};
 
 use bytes::Bytes;
 use fleet_core::GroupId;
-use fleet_store::{Record, StateRead, StateTable, Store};
+use fleet_store::{InExcerpt, Record, StateRead, StateTable, Store};
 use serde::{Deserialize, Serialize};
 
 const GROUP: GroupId = GroupId::from_bytes([3; 16]);
-const STEPS: StateTable<u64, Step> = StateTable::new(250, "steps");
+const STEPS: StateTable<u64, Step> = StateTable::new(250, "steps", InExcerpt::No);
 /// Variable with the store of the process to kill.
 const VICTIM: &str = "FLEET_CRASH_STORE";
 

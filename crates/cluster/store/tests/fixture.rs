@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use fleet_core::{Digest, GroupId, NodeId, SiteName};
-use fleet_store::{LogFact, Member, Record, StateRead, StateTable, Store};
+use fleet_store::{InExcerpt, LogFact, Member, Record, StateRead, StateTable, Store};
 use serde::{Deserialize, Serialize};
 
 const GROUP: GroupId = GroupId::from_bytes([3; 16]);
-const WORDS: StateTable<(u64, String), Word> = StateTable::new(250, "words");
+const WORDS: StateTable<(u64, String), Word> = StateTable::new(250, "words", InExcerpt::No);
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Word {

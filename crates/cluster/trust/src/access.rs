@@ -6,7 +6,7 @@ use std::task::{Context, Poll};
 
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::methods::{Access, Method};
-use fleet_protocol::pb::v1::{admission_server, catalog_server, fleet_server};
+use fleet_protocol::pb::v1::{admission_rpc, catalog_rpc, fleet_rpc};
 use fleet_protocol::roles::{Rights, is_for_jobs};
 use fleet_protocol::status::status_of;
 use futures_util::FutureExt;
@@ -53,7 +53,7 @@ pub fn check(protocol: Protocol, path: &str, identity: &PeerIdentity) -> Result<
     let method = Method::of_path(path);
     let is_open = method.is_some_and(|method| method.rules().access == Access::Anyone);
     match (protocol, identity) {
-        (Protocol::Client, _) if is_open || service == admission_server::SERVICE_NAME => Ok(()),
+        (Protocol::Client, _) if is_open || service == admission_rpc::SERVICE_NAME => Ok(()),
         (Protocol::Client | Protocol::Http, PeerIdentity::Admin(_) | PeerIdentity::Development) => Ok(()),
         // The calls that an API request or an assistant makes are checked again, each by its method.
         (Protocol::Http, _) if is_api(path) => Ok(()),
@@ -81,7 +81,7 @@ pub fn check(protocol: Protocol, path: &str, identity: &PeerIdentity) -> Result<
         (Protocol::Peer, PeerIdentity::Node(_)) if is_open_to_nodes(method, service) => Ok(()),
         (Protocol::Peer, PeerIdentity::OtherSite(..)) if method == Some(Method::SitesLink) => Ok(()),
         // A seed of another site forwards a joiner's request to the fleet's registry.
-        (Protocol::Peer, PeerIdentity::OtherSite(..)) if service == admission_server::SERVICE_NAME => Ok(()),
+        (Protocol::Peer, PeerIdentity::OtherSite(..)) if service == admission_rpc::SERVICE_NAME => Ok(()),
         (Protocol::Peer, PeerIdentity::ExpiredNode(_)) if method == Some(Method::PeerRenewCertificate) => Ok(()),
         (Protocol::Client | Protocol::Http | Protocol::Peer | Protocol::Actors, _) => Err(denied(path, identity)),
     }
@@ -147,7 +147,7 @@ fn denied(path: &str, identity: &PeerIdentity) -> Error {
 fn is_open_to_nodes(method: Option<Method>, service: &str) -> bool {
     match method {
         Some(method) => method.rules().by_nodes,
-        None => ![fleet_server::SERVICE_NAME, catalog_server::SERVICE_NAME].contains(&service),
+        None => ![fleet_rpc::SERVICE_NAME, catalog_rpc::SERVICE_NAME].contains(&service),
     }
 }
 

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use data_encoding::HEXLOWER;
 use fleet_core::{Digest, Error, ErrorKind, Timestamp};
 use fleet_protocol::api_key::{Allowed, ApiKey, Grant};
 use fleet_protocol::chain::Signer;
@@ -32,7 +33,7 @@ pub fn issue(
     let mut bytes = [0; SERIAL_BYTES];
     aws_lc_rs::rand::fill(&mut bytes)
         .map_err(|source| Error::new(ErrorKind::Internal, "draw a serial number").with_source(source))?;
-    let serial = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+    let serial = HEXLOWER.encode(&bytes);
     let grant = Grant::new(Digest::of(authority.root()), serial, name.to_owned(), allowed, times);
     ApiKey::issue(grant, &authority.key())
 }
@@ -148,7 +149,7 @@ impl KeyVerifier {
         };
         let signers = [Signer::Root, self.certificate.voucher(&self.trust.root)?.signer()];
         if signers.into_iter().any(|signer| self.trust.revocations.cover_serial(signer, serial)) {
-            return Err(ended("was revoked"));
+            return Err(ended("was revoked").revoked());
         }
         if self.trust.validity.now() > *until { Err(ended("has expired")) } else { Ok(of_role(role)) }
     }
@@ -164,7 +165,7 @@ impl KeyVerifier {
     /// What the holder of a key of `signer` may do here and now, and whether it is a user.
     fn rights(&self, key: &ApiKey, signer: Signer) -> Result<(Rights, bool), Error> {
         if self.trust.revocations.cover_serial(signer, &key.grant.serial) {
-            return Err(refused("the API key was revoked"));
+            return Err(refused("the API key was revoked").revoked());
         }
         let (rights, is_user) = match key.grant.allowed()? {
             Allowed::Rights(rights) => (Some(rights), false),

@@ -136,8 +136,8 @@ fn name_in_the_request_is_ignored() {
     let key = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
     let mut params = rcgen::CertificateParams::default();
     let authority = authority();
-    let wish = format!("fleet://{}/admin/{}", authority.fleet(), Uuid::now_v7());
-    params.subject_alt_names = vec![rcgen::SanType::URI(wish.as_str().try_into().unwrap())];
+    let requested = format!("fleet://{}/admin/{}", authority.fleet(), Uuid::now_v7());
+    params.subject_alt_names = vec![rcgen::SanType::URI(requested.as_str().try_into().unwrap())];
     params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
     let request = SigningRequest::parse(params.serialize_request(&key).unwrap().der()).unwrap();
     let id = NodeId::generate();

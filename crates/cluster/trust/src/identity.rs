@@ -3,14 +3,16 @@
 //! The file is written as the last step of founding or joining, and again only when the gossip keys rotate. A directory
 //! without it belongs to no fleet yet. It holds secrets: mode 0600.
 
-use std::fs::{self, File};
+use std::fs;
+use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use aws_lc_rs::hmac;
 use fleet_core::{Error, ErrorKind, FleetId, GroupId, NodeId, SiteName};
+use fleet_model::members::record::{GossipKey, Keyring};
 use fleet_os::{disk, private};
-use fleet_store::record::{GossipKey, Keyring, Payload};
+use fleet_store::Payload;
 use serde::{Deserialize, Serialize};
 
 /// Version of the file's format.

@@ -10,7 +10,7 @@ use std::str::FromStr;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use fleet_core::{Digest, Error, ErrorKind, GroupId};
-use fleet_store::record::TokenId;
+use fleet_model::members::record::TokenId;
 use zeroize::Zeroizing;
 
 /// Prefix of every token, and the version of its format.

@@ -1,17 +1,15 @@
 //! Converts one cell of a table to a type that the schema allows.
 
+use fleet_tables::notation::number::{self, Fault, Marks, SHEET_DIGITS};
 use jsonschema::{JsonType, JsonTypeSet};
 use serde_json::{Number, Value};
 
 use crate::entry::shown;
-use crate::number::{self, Fault, Marks};
 use crate::{Options, json};
 
 /// The words for a boolean. Spreadsheet programs save them in the language of their user.
 const TRUE: [&str; 7] = ["true", "yes", "1", "wahr", "vrai", "verdadero", "vero"];
 const FALSE: [&str; 6] = ["false", "no", "0", "falsch", "faux", "falso"];
-/// Spreadsheet programs keep this many digits of a number, and replace the others with zeros.
-const SHEET_DIGITS: usize = 15;
 
 pub(crate) fn is_empty(cell: &Value) -> bool {
     cell.is_null() || cell.as_str().is_some_and(|text| text.trim().is_empty())
@@ -26,7 +24,7 @@ pub(crate) fn convert(
     options: &Options,
 ) -> Option<Result<Value, String>> {
     let as_type = |wanted| match (wanted, cell) {
-        (JsonType::String, Value::Number(number)) => Some(Ok(text_of_number(number).into())),
+        (JsonType::String, Value::Number(number)) => Some(Ok(number::as_text(number).into())),
         (JsonType::String, Value::Bool(flag)) => Some(Ok(flag.to_string().into())),
         (JsonType::Number, Value::String(text)) => Some(number(text, marks, options).map(Value::Number)),
         (JsonType::Integer, Value::String(text)) => Some(integer(text, options).map(Value::Number)),
@@ -47,20 +45,8 @@ pub(crate) fn loss(cell: &Value) -> Option<String> {
     })
 }
 
-/// A number of a workbook as its cell shows it without a format.
-pub(crate) fn text_of_number(number: &Number) -> String {
-    let float = number.as_f64().unwrap_or_default();
-    // A formula such as 0.1 + 0.2 has an error in its last digits.
-    let rounded = format!("{float:.decimals$e}", decimals = SHEET_DIGITS - 1).parse().unwrap_or(float);
-    rounded.to_string()
-}
-
 fn number(text: &str, marks: Marks, options: &Options) -> Result<Number, String> {
-    let parsed = match number::parse(text, options.decimal) {
-        Err(Fault::Ambiguous) => number::parse(text, marks.decimal_for(text)),
-        parsed => parsed,
-    };
-    parsed.map_err(|fault| {
+    number::parse_in_column(text, options.decimal, marks).map_err(|fault| {
         let advice = match (fault, options.decimal) {
             (Fault::NoNumber, None) => String::new(),
             (Fault::NoNumber, Some(mark)) => format!(" with the decimal mark `{mark}`"),
@@ -69,7 +55,7 @@ fn number(text: &str, marks: Marks, options: &Options) -> Result<Number, String>
                 "; correct it, or give the field the type `string`".to_owned()
             }
         };
-        fault.cause(text) + &advice
+        format!("{} {}{advice}", shown(text), fault.cause())
     })
 }
 

@@ -7,6 +7,7 @@ use std::io::BufRead;
 use fleet_core::Error;
 use fleet_core::limits::{INPUT_BYTES_MAX, REFERENCE_BYTES_MAX};
 use fleet_tables::annotations::{Annotations, NOTATION, ROW, UNREAD};
+use fleet_tables::notation::number;
 use serde_json::{Value, json};
 
 use crate::entry::shown;
@@ -92,14 +93,9 @@ impl<'a> Items<'a> {
         }
     }
 
-    /// `None` if the content is no item.
-    fn reading(&mut self, content: Content) -> Option<Reading> {
+    fn reading(&mut self, content: Content) -> Reading {
         let field = self.options.reference_field.as_deref();
-        Some(match content {
-            Content::Doubt(warning) => {
-                self.late_warnings.push(warning);
-                return None;
-            }
+        match content {
             Content::Bad(problems, mut cells) => {
                 let unread = cells.shift_remove_entry(UNREAD);
                 let mut annotations = Annotations::take(&mut cells);
@@ -125,19 +121,18 @@ impl<'a> Items<'a> {
                 let annotations = Annotations::take(&mut row.cells);
                 let options = notation::apply(&annotations.notation, self.options);
                 // The reference is the cell as it is written, so a change of the schema does not change it.
-                let reference = field.map(|field| reference(field, row.cells.get(field), cell::text_of_number));
+                let reference = field.map(|field| reference(field, row.cells.get(field), number::as_text));
                 let input =
                     self.schema.map_or_else(|| Ok(row.cells.clone().into()), |schema| schema.convert(&row, &options));
                 let note = notation::note(&row, input.as_ref().ok(), &options);
                 row.cells.extend((!note.is_empty()).then(|| (NOTATION.to_owned(), note.into())));
                 Reading { cells: row.cells.into(), annotations, input, reference }
             }
-        })
+        }
     }
 
-    /// `None` if the record is no item.
-    fn check(&mut self, Record { line, content }: Record) -> Option<Entry> {
-        let Reading { cells, annotations, input, reference } = self.reading(content)?;
+    fn check(&mut self, Record { line, content }: Record) -> Entry {
+        let Reading { cells, annotations, input, reference } = self.reading(content);
         let restored =
             |column: &String| format!("numbers in `{column}` have got their original form back, such as leading zeros");
         let converted = annotations.is_converted.then(|| CONVERTED.to_owned());
@@ -154,7 +149,7 @@ impl<'a> Items<'a> {
             (Ok(input), Ok(reference)) => {
                 let item = Item { line, input, reference, cells: None, corrects: annotations.row };
                 match self.admit(&item) {
-                    Ok(()) => return Some(Ok(Item { cells: cells.filter(|cells| *cells != item.input), ..item })),
+                    Ok(()) => return Ok(Item { cells: cells.filter(|cells| *cells != item.input), ..item }),
                     Err(problem) => vec![problem],
                 }
             }
@@ -167,7 +162,7 @@ impl<'a> Items<'a> {
         };
         let cells =
             cells.unwrap_or_else(|| json!({ UNREAD: format!("see {} {line} of the original", self.layout.unit) }));
-        Some(Err(Refusal { line, problems, cells: is_new.then(|| Box::new(cells)) }))
+        Err(Refusal { line, problems, cells: is_new.then(|| Box::new(cells)) })
     }
 
     /// Refuses an item that is too large, or that would be lost because a different one has its reference or its original.
@@ -199,11 +194,7 @@ impl Iterator for Items<'_> {
     type Item = Result<Entry, Error>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        loop {
-            if let Some(entry) = self.records.next()?.map(|record| self.check(record)).transpose() {
-                return Some(entry);
-            }
-        }
+        Some(self.records.next()?.map(|record| self.check(record)))
     }
 }
 

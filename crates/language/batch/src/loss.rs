@@ -5,10 +5,11 @@
 
 use std::collections::HashSet;
 
+use fleet_tables::notation::number::{self, Fault};
 use fleet_workflow::source::{Content, Node, Position};
 
 use crate::Problem;
-use crate::number::{self, Fault};
+use crate::entry::shown;
 
 /// An array or object whose end has not been reached.
 #[derive(Default)]
@@ -82,7 +83,7 @@ fn located(open: &[Open<'_>], message: String) -> (u64, Problem) {
 }
 
 fn needs_quotes(fault: Fault, literal: &str) -> String {
-    format!("{}; write it in quotes", fault.cause(literal))
+    format!("{} {}; write it in quotes", shown(literal), fault.cause())
 }
 
 /// The losses in the tree of the YAML `text`. Its parser reports repeated names itself.

@@ -4,9 +4,9 @@
 
 use std::borrow::Cow;
 
+use fleet_tables::notation::number::{self, Fault};
 use serde_json::Value;
 
-use crate::number::{self, Fault};
 use crate::rows::Row;
 use crate::{DateOrder, Options};
 

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::str::FromStr;
 
 use fleet_core::{Error, ErrorKind};
-use fleet_tables::Setting;
+use fleet_tables::{Doubtful, Setting};
 
 use crate::DateOrder;
 
@@ -93,8 +93,10 @@ impl Options {
             separator: self.separator.clone(),
             encoding: self.encoding.clone(),
             sheet: self.sheet.clone(),
-            keep_long_rows: true,
-            warn_of_hidden_rows: true,
+            // Each of them becomes a bad item.
+            doubtful: Doubtful::Skip,
+            fill_merged: true,
+            leading_zeros: true,
             cells_max: self.cells_max,
             ..fleet_tables::Options::default()
         }
@@ -107,7 +109,7 @@ impl Spelling {
         unreadable(self.explain(error))
     }
 
-    /// The text of an error or warning of the reader of tables.
+    /// The text of an error of the reader of tables.
     pub(crate) fn explain(&self, error: &fleet_tables::Error) -> String {
         let name = |setting| match setting {
             Setting::FirstRow => Some(self.first_row),

@@ -11,12 +11,10 @@ use std::vec;
 use fleet_core::Error;
 use fleet_core::limits::INPUT_BYTES_MAX;
 use fleet_tables::annotations::UNREAD;
-use fleet_tables::odd_rows::{self, Decoration, OddRow};
-use fleet_tables::totals::{Totals, Verdict};
-use fleet_tables::{BYTES_MAX, Format, Setting, Table};
+use fleet_tables::notation::number::Marks;
+use fleet_tables::{Aside, AsideKind, BYTES_MAX, Format, Table};
 use serde_json::{Map, Value};
 
-use crate::number::Marks;
 use crate::options::unreadable;
 use crate::source::{Content, Layout, Record, Records, append, append_line, without_mark};
 use crate::{Options, Problem, Spelling, cell};
@@ -25,8 +23,8 @@ use crate::{Options, Problem, Spelling, cell};
 pub(crate) const PART_BYTES: usize = 4 * 1024 * 1024;
 /// The usual characters between the values of CSV.
 pub(crate) const SEPARATORS: &str = ",;\t|";
-/// The name by which an archive is an xlsx or xlsm file.
-const XLSX_PART: &[u8] = b"xl/workbook.xml";
+/// How many of the rows that are no items a description lists.
+const LISTED_MAX: usize = 5;
 
 /// A row with a cell for each column. An empty cell is empty text in every format.
 pub(crate) struct Row {
@@ -41,16 +39,6 @@ impl Row {
     }
 }
 
-/// What the rows so far have shown about a table.
-#[derive(Default)]
-struct Evidence {
-    /// For each column.
-    marks: Vec<Marks>,
-    totals: Totals,
-    /// The last row, if that may be a total.
-    doubtful_end: Option<OddRow>,
-}
-
 /// The rows of the table that begins with `start` and continues in `rest`.
 pub(crate) fn open<'a>(
     mut start: Vec<u8>,
@@ -59,30 +47,25 @@ pub(crate) fn open<'a>(
 ) -> Result<(Layout, Records<'a>), Error> {
     let has_more = start.len() >= PART_BYTES && complete_record(&mut rest, &mut start, options.separator.as_deref())?;
     let (mut settings, spelling) = (options.for_tables(), options.spelling);
-    // A postal code with the format `00000` must keep its zeros. The reader knows such formats only for xlsx.
-    settings.leading_zeros = start.starts_with(b"PK") && start.windows(XLSX_PART.len()).any(|name| name == XLSX_PART);
     let table = fleet_tables::read(&start, &settings).map_err(|error| spelling.error(&error))?;
-    let (mut layout, mut evidence) = (layout(&table, &spelling), Evidence::default());
+    let layout = layout(&table);
+    let mut marks = Vec::new();
     if !has_more {
-        let records = records(table, 0, &mut evidence);
-        if let Some(row) = evidence.doubtful_end {
-            let doubt = doubt_about(row, layout.unit);
-            layout.warning = Some(layout.warning.map(|other| format!("{other}; {doubt}")).unwrap_or(doubt));
-        }
-        return Ok((layout, Box::new(records.into_iter().map(Ok))));
+        return Ok((layout, Box::new(records(table, 0, &mut marks).into_iter().map(Ok))));
     }
     let header_lines = table.rows.first().filter(|_| table.format == Format::Csv).map_or(0, |row| row.number - 1);
     let Some(header_end) = line_ends(&start).take(header_lines).last() else {
         return Err(unreadable(format!("its first {PART_BYTES} bytes have no rows of CSV")));
     };
     (settings.first_row, settings.separator) = (table.header_row, table.separator.map(String::from));
+    let columns = table.columns.clone();
     settings.encoding = settings.encoding.or(table.encoding.clone().filter(|_| !start.is_ascii()));
     let (header, skipped_lines) = (start[..=header_end].to_vec(), line_ends(&start).count() - header_lines);
-    let current = records(table, 0, &mut evidence).into_iter();
-    Ok((layout, Box::new(Parts { rest, header, skipped_lines, settings, spelling, evidence, current })))
+    let current = records(table, 0, &mut marks).into_iter();
+    Ok((layout, Box::new(Parts { rest, header, skipped_lines, settings, spelling, columns, marks, current })))
 }
 
-fn layout(table: &Table, spelling: &Spelling) -> Layout {
+fn layout(table: &Table) -> Layout {
     let (format, unit) = match table.format {
         Format::Csv => ("CSV", "line"),
         Format::Workbook => ("a workbook", "row"),
@@ -95,75 +78,68 @@ fn layout(table: &Table, spelling: &Spelling) -> Layout {
         table.encoding.as_ref().map(|encoding| format!("encoded in {encoding}")),
         table.separator.map(|one| format!("separated by {}", separator(one))),
         table.header_row.map(|number| format!("with the header in {unit} {number}")),
+        left_out(&table.set_aside, unit),
     ];
-    let of_reader = table.warnings.iter().map(|warning| spelling.explain(warning));
-    let no_rows = table.rows.is_empty().then(|| "the table has no rows below its header".to_owned());
-    let of_first_row = odd_rows::below_header(table).map(|row| doubt_about(row, unit));
-    let doubts: Vec<String> = of_reader.chain(no_rows).chain(of_first_row).collect();
     Layout {
         description: facts.into_iter().flatten().collect::<Vec<_>>().join(", "),
         unit,
         columns: table.columns.clone(),
         separator: table.separator,
         is_json_lines: false,
-        warning: (!doubts.is_empty()).then(|| doubts.join("; ")),
+        warning: table.rows.is_empty().then(|| "the table has no rows below its header".to_owned()),
     }
 }
 
-fn doubt_about(OddRow { number, resembles }: OddRow, unit: &str) -> String {
-    format!("{unit} {number} looks like {resembles}, but counts as an item; remove it if it is none")
+/// The rows that are evidently no items, such as "without line 1 (title), line 9 (total)".
+fn left_out(rows: &[Aside], unit: &str) -> Option<String> {
+    let mut evident = rows.iter().filter(|aside| !matches!(aside.kind, AsideKind::Doubtful(_)));
+    let describe = |Aside { row, kind }: &Aside| format!("{unit} {} ({})", row.number, kind.name());
+    let mut listed: Vec<String> = evident.by_ref().take(LISTED_MAX).map(describe).collect();
+    let others = evident.count();
+    listed.extend((others > 0).then(|| format!("and {others} more")));
+    (!listed.is_empty()).then(|| format!("without {}", listed.join(", ")))
 }
 
 /// The records of a part, between whose header and rows the file has `skipped_lines`.
-/// It adds to the `evidence` of the earlier parts.
-fn records(table: Table, skipped_lines: usize, evidence: &mut Evidence) -> Vec<Record> {
-    let Evidence { marks, totals, doubtful_end } = evidence;
+/// It adds to the `marks` that the columns have shown in the earlier parts.
+fn records(table: Table, skipped_lines: usize, marks: &mut Vec<Marks>) -> Vec<Record> {
     let columns = table.columns.unwrap_or_default();
     marks.resize(columns.len(), Marks::default());
-    for row in table.rows.iter().filter(|row| row.cells.len() <= columns.len()) {
+    for row in &table.rows {
         for (marks, cell) in marks.iter_mut().zip(&row.cells) {
             marks.observe(cell.as_str().unwrap_or_default());
         }
     }
     marks.iter_mut().for_each(Marks::conclude);
     let marks = Rc::new(columns.iter().cloned().zip(marks.iter().copied()).collect::<HashMap<_, _>>());
-    let record = |row: fleet_tables::Row| {
-        let (values, names) = (row.cells.len(), columns.len());
+
+    let bad = |problems, cells: Vec<Value>| {
+        let unread = (UNREAD.to_owned(), Value::from(cells.clone()).to_string().into());
+        Content::Bad(problems, columns.iter().cloned().zip(cells).chain([unread]).collect())
+    };
+    let item = |row: fleet_tables::Row| {
         let loss = |(column, value): (&String, &Value)| Some(Problem::of_field(column, cell::loss(value)?));
         let losses: Vec<_> = columns.iter().zip(&row.cells).filter_map(loss).collect();
-        let verdict = totals.judge(&row.cells);
-        let number = row.number + skipped_lines;
-        *doubtful_end = (verdict == Verdict::Doubtful).then_some(OddRow { number, resembles: Decoration::Total });
-        let bad = |problems| {
-            let unread = (UNREAD.to_owned(), Value::from(row.cells.clone()).to_string().into());
-            Content::Bad(problems, columns.iter().cloned().zip(row.cells.clone()).chain([unread]).collect())
-        };
-        // In CSV, a missing separator has moved the later values to the wrong columns.
-        let content = if values > names || values < names && table.format == Format::Csv {
-            bad(vec![Problem::of_item(format!("the header has {names} columns, but this row has {values}"))])
-        } else if verdict == Verdict::Total {
-            bad(vec![Problem::of_item("the row is the total of the rows above; remove it")])
-        } else if is_header(&row.cells, &columns) {
-            bad(vec![Problem::of_item("the row repeats the header; remove it")])
-        } else if !losses.is_empty() {
-            bad(losses)
-        } else {
+        let content = if losses.is_empty() {
             let cells = row.cells.into_iter().chain(std::iter::repeat(Value::Null));
             let cells = cells.map(|cell| if cell.is_null() { Value::from("") } else { cell });
             Content::Row(Row { cells: columns.iter().cloned().zip(cells).collect(), marks: Rc::clone(&marks) })
+        } else {
+            bad(losses, row.cells)
         };
-        Record { line: number as u64, content }
+        Record { line: (row.number + skipped_lines) as u64, content }
     };
-    // Spreadsheet programs write `""` for a blank row of a single column, which must not become a job.
-    table.rows.into_iter().filter(|row| row.filled() > 0).map(record).collect()
-}
+    let doubtful = |Aside { row, kind }| {
+        let AsideKind::Doubtful(reason) = kind else { return None };
+        let content = bad(vec![Problem::of_item(format!("the row {reason}"))], row.cells);
+        Some(Record { line: (row.number + skipped_lines) as u64, content })
+    };
 
-/// Joined files repeat their header, and its byte order mark. In a single column, a value may equal the name by chance.
-fn is_header(cells: &[Value], columns: &[String]) -> bool {
-    let is_name = |(cell, name): (&Value, &String)| {
-        cell.as_str().is_some_and(|text| text.trim_start_matches('\u{feff}').trim().trim_matches('"') == name)
-    };
-    cells.len() > 1 && cells.iter().zip(columns).all(is_name)
+    // Spreadsheet programs write `""` for a blank row of a single column, which must not become a job.
+    let items = table.rows.into_iter().filter(|row| row.filled() > 0).map(item);
+    let mut records: Vec<Record> = items.chain(table.set_aside.into_iter().filter_map(doubtful)).collect();
+    records.sort_by_key(|record| record.line);
+    records
 }
 
 /// CSV that is longer than one part.
@@ -176,7 +152,9 @@ struct Parts<Data> {
     /// What the earlier parts have shown about the file.
     settings: fleet_tables::Options,
     spelling: Spelling,
-    evidence: Evidence,
+    /// Their names may come from several rows, of which a later part reads only the last.
+    columns: Option<Vec<String>>,
+    marks: Vec<Marks>,
     current: vec::IntoIter<Record>,
 }
 
@@ -185,9 +163,7 @@ impl<Data: BufRead> Parts<Data> {
         while self.current.len() == 0 {
             let mut part = Vec::new();
             if append(&mut self.rest, &mut part, PART_BYTES)? == 0 {
-                let doubt =
-                    |row: OddRow| Record { line: row.number as u64, content: Content::Doubt(doubt_about(row, "line")) };
-                return Ok(self.evidence.doubtful_end.take().map(doubt));
+                return Ok(None);
             }
             complete_record(&mut self.rest, &mut part, self.settings.separator.as_deref())?;
             let read = |blank_lines| {
@@ -199,12 +175,10 @@ impl<Data: BufRead> Parts<Data> {
             if !part.is_ascii() && self.settings.encoding.is_none() {
                 self.settings.encoding.clone_from(&table.encoding);
             }
-            // Other doubts of the reader name lines, which have other numbers in a part.
-            let of_encoding = table.warnings.iter().filter(|doubt| doubt.setting() == Some(Setting::Encoding));
-            let doubt = |doubt| Record { line: 0, content: Content::Doubt(self.spelling.explain(doubt)) };
-            let mut current: Vec<Record> = of_encoding.map(doubt).collect();
-            current.extend(records(table, self.skipped_lines, &mut self.evidence));
-            self.current = current.into_iter();
+            let columns =
+                self.columns.clone().filter(|names| Some(names.len()) == table.columns.as_ref().map(Vec::len));
+            let table = Table { columns: columns.or(table.columns), ..table };
+            self.current = records(table, self.skipped_lines, &mut self.marks).into_iter();
             self.skipped_lines += line_ends(&part).count();
         }
         Ok(self.current.next())

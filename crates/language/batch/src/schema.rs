@@ -27,6 +27,27 @@ pub struct Schema {
     has_conditions: bool,
 }
 
+/// Why the schema of a workflow is unknown.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SchemaError {
+    /// This is the first problem of the workflow.
+    #[error("the workflow is not valid: {0}")]
+    InvalidWorkflow(String),
+    /// The workflow only refers to it.
+    #[error("it is in another file, which only a job reads")]
+    InOtherFile,
+    /// The schema has this mistake.
+    #[error("it is not valid: {0}")]
+    Invalid(String),
+}
+
+/// The message, for callers that only show it.
+impl From<SchemaError> for String {
+    fn from(error: SchemaError) -> Self {
+        error.to_string()
+    }
+}
+
 /// The warning for data whose schema is unknown for this `reason`.
 pub fn unchecked(reason: &str) -> String {
     format!("the items are neither converted nor checked by the workflow's input schema: {reason}")
@@ -37,7 +58,7 @@ impl Schema {
     ///
     /// # Errors
     /// The reason for [`unchecked`].
-    pub fn of_workflow(file: &[u8]) -> Result<Option<Self>, String> {
+    pub fn of_workflow(file: &[u8]) -> Result<Option<Self>, SchemaError> {
         Self::document_in(file)?.map(Self::of_document).transpose()
     }
 
@@ -45,13 +66,13 @@ impl Schema {
     ///
     /// # Errors
     /// The reason for [`unchecked`].
-    pub fn document_in(file: &[u8]) -> Result<Option<Value>, String> {
+    pub fn document_in(file: &[u8]) -> Result<Option<Value>, SchemaError> {
         let parsed = fleet_import::parse_without_advice(file).map_err(|problems| {
-            format!("the workflow is not valid: {}", problems.first().map_or("", |problem| &problem.message))
+            SchemaError::InvalidWorkflow(problems.into_iter().next().map(|problem| problem.message).unwrap_or_default())
         })?;
         match parsed.workflow.input.and_then(|input| input.schema).map(|schema| schema.content) {
             None => Ok(None),
-            Some(SchemaContent::Resource(_)) => Err("it is in another file, which only a job reads".to_owned()),
+            Some(SchemaContent::Resource(_)) => Err(SchemaError::InOtherFile),
             Some(SchemaContent::Document(document)) => Ok(Some(document)),
         }
     }
@@ -60,8 +81,8 @@ impl Schema {
     ///
     /// # Errors
     /// The reason for [`unchecked`].
-    pub fn of_document(document: Value) -> Result<Self, String> {
-        Self::compile(document).map_err(|error| format!("it is not valid: {}", error.masked()))
+    pub fn of_document(document: Value) -> Result<Self, SchemaError> {
+        Self::compile(document).map_err(|error| SchemaError::Invalid(error.masked().to_string()))
     }
 
     fn compile(mut document: Value) -> Result<Self, ValidationError<'static>> {

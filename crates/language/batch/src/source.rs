@@ -49,8 +49,6 @@ pub(crate) enum Content {
     Row(Row),
     /// The reasons why it cannot be read, and what is known of its values.
     Bad(Vec<Problem>, Map<String, Value>),
-    /// No item, but a warning that only a later part of the data gives.
-    Doubt(String),
 }
 
 impl Content {

@@ -132,49 +132,27 @@ fn quoted_lines_are_strings_or_a_column_by_their_origin() {
 }
 
 #[test]
-fn row_of_totals_and_lone_header_cause_a_warning() {
+fn lone_header_causes_a_warning() {
     let warning = |data: &str| Items::read(data.as_bytes(), &options(), None).unwrap().layout().warning.clone();
-    let below_title = warning("Account,Checking,EUR\nDate,Text,Amount\n2026-01-02,Rent,5\n2026-01-03,Fee,6\n");
-    assert!(below_title.as_ref().is_some_and(|text| text.contains("row 2")), "{below_title:?}");
-    assert!(warning("id,sum\nA,1\nB,2\nTotal:,7\n").unwrap().starts_with("line 4 looks like a total"));
-    assert!(warning("id,sum\nA,1\nB,2\n,3\n").unwrap().starts_with("line 4 looks like a total"));
-    assert_eq!(warning("id,sum\nA,1\nB,2\n,4\n"), None);
     assert!(warning("id,sum\n").unwrap().contains("no rows"));
-    assert_eq!(warning("id,sum\nA,1\nTotal SE,2\n"), None);
+    assert_eq!(warning("<table><tr><th>id<th>sum<tr><td>A<td>1<tr hidden><td>B<td>2</table>"), None);
 }
 
 #[test]
-fn units_and_hidden_rows_cause_a_warning() {
-    let warning = |data: &str| Items::read(data.as_bytes(), &options(), None).unwrap().layout().warning.clone();
-    assert!(warning("id,mass\n,kg\nA,1\nB,2\n").unwrap().starts_with("line 2 looks like the units"));
+fn titles_totals_and_repeated_headers_are_no_items() {
+    let data = "Orders\n\nid,sum\nA,0.1\nid,sum\nB,0.2\nTotal:,0.3\n";
+    assert_eq!(read(data), json!([{ "id": "A", "sum": "0.1" }, { "id": "B", "sum": "0.2" }]));
 
-    let page = "<table><tr><th>id<th>sum<tr><td>A<td>1<tr hidden><td>B<td>2<tr hidden><td>C<td>4</table>";
-    assert_eq!(warning(page).unwrap(), "hidden or filtered rows are read too: 2 in all, from row 3 on");
+    let description = Items::read(data.as_bytes(), &options(), None).unwrap().layout().description.clone();
+    assert!(description.ends_with("without line 1 (title), line 5 (header), line 7 (total)"), "{description}");
 }
 
 #[test]
-fn total_at_the_end_of_long_csv_causes_a_late_warning() {
-    let data = format!("id,sum\n{}Total,7\n", format!("{},1\n", "A".repeat(1000)).repeat(5000));
-    let options = options();
-    let mut items = Items::read(data.as_bytes(), &options, None).unwrap();
+fn doubtful_row_is_a_bad_item() {
+    assert_refused(&read("id,sum\nA,1\nB,2\nTotal:,7\n")[2], "4: the row is labelled as a total");
 
-    assert_eq!(items.by_ref().count(), 5001);
-    assert_eq!(items.late_warnings(), ["line 5002 looks like a total, but counts as an item; remove it if it is none"]);
-}
-
-#[test]
-fn totals_and_repeated_headers_are_no_items() {
-    let refused = |data: &str| -> Vec<u64> {
-        let entries = entries(data.as_bytes(), &options(), &Value::Null).unwrap();
-        entries.into_iter().filter_map(Result::err).map(|bad| bad.line).collect()
-    };
-    assert_refused(&read("id,sum\nA,0.1\nB,0.2\nTotal:,0.3\nPrinted today,\n")[2], "4: the row is the total");
-    assert_eq!(refused("id;sum\nA;1.000\nB;2,50\nSumme;1.002,50\nC;4\nD;5\nSumme;9\nGesamt;1.011,50\n"), [4, 7, 8]);
-    assert_eq!(refused("supplier,city,sum\nShell,Rome,1\nBP,Oslo,2\nTotal,Paris,3\n"), [0; 0]);
-    assert_eq!(refused("supplier,sum\nShell,5\nTotal,5\n"), [0; 0]);
-    assert_eq!(refused("id,name\n1,Ada\nid,name\n2,Bo\n\u{feff}id,name\n3,Cy\n"), [3, 5]);
     let long = format!("id,sum\n{}Total,900\n", format!("{},2\n", "x".repeat(10_000)).repeat(450));
-    assert_eq!(refused(&long), [452]);
+    assert_refused(&read(long)[450], "452: the row is labelled as a total");
 }
 
 #[test]
@@ -182,7 +160,7 @@ fn bad_items_do_not_hide_the_others() {
     let lines = read("{\"a\": 1}\n{\"a\": }\n{\"a\": 3}\n");
     assert_eq!(lines, json!([{ "a": 1 }, "2: not JSON: expected value at column 7", { "a": 3 }]));
     let (short, long) =
-        ("2: the header has 2 columns, but this row has 1", "4: the header has 2 columns, but this row has 3");
+        ("2: the row has 1 value, but the header has 2", "4: the row has 3 values, but the header has 2");
     assert_eq!(read("a,b\n1\n2,3\n4,5,6\n7,8\n"), json!([short, { "a": "2", "b": "3" }, long, { "a": "7", "b": "8" }]));
     assert_refused(&read(json!(["x".repeat(INPUT_BYTES_MAX)]).to_string())[0], "at most 1048576");
 }
@@ -301,7 +279,7 @@ fn references_unions_and_conditions_of_a_schema_apply() {
         "$ref": "#/$defs/row",
         "$defs": { "row": { "allOf": [{ "additionalProperties": { "$ref": "#/$defs/sum" } }] }, "sum": { "type": "number" } },
     });
-    assert_eq!(convert("a/b,0\n1,2.5\n", linked), json!([{ "a/b": 1, "0": 2.5 }]));
+    assert_eq!(convert("a/b,0,c\n1,2.5,3\n", linked), json!([{ "a/b": 1, "0": 2.5, "c": 3 }]));
     let branch =
         |kind, v, n| json!({ "properties": { "kind": { "const": kind }, "v": { "type": v }, "n": { "type": n } } });
     let union = json!({ "oneOf": [branch("a", "number", "string"), branch("b", "string", "integer")] });
@@ -344,8 +322,8 @@ fn numbers_of_a_workbook_become_text_unless_rounded() {
 #[test]
 fn schema_that_cannot_be_read_has_a_reason() {
     let elsewhere = workflow(&json!({ "schema": { "resource": { "endpoint": "https://example.com/a.json" } } }));
-    assert!(Schema::of_workflow(&elsewhere).unwrap_err().contains("another file"));
-    assert!(Schema::of_workflow(b"do: 1").unwrap_err().contains("not valid"));
+    assert!(Schema::of_workflow(&elsewhere).unwrap_err().to_string().contains("another file"));
+    assert!(Schema::of_workflow(b"do: 1").unwrap_err().to_string().contains("not valid"));
 }
 
 #[test]
@@ -374,7 +352,7 @@ fn long_csv_is_read_in_parts_without_a_change() {
     let note = format!("{}\r\n\"{}", "a".repeat(5_000), "b".repeat(5_000));
     let mut data = b"sep=;\r\nid;note\r\n".to_vec();
     (0..ROWS).for_each(|id| data.extend(format!("{id};\"{}\"\r\n", note.replace('"', "\"\"")).bytes()));
-    data.extend(b"last;M\xfcller aus K\xf6ln\r\n");
+    data.extend(b"850;M\xfcller aus K\xf6ln\r\n");
     let western = Options { encoding: Some("windows-1252".to_owned()), ..options() };
     let items: Vec<_> = entries(&data, &western, &Value::Null).unwrap().into_iter().map(Result::unwrap).collect();
     let (last, others) = items.split_last().unwrap();

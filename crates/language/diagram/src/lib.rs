@@ -140,5 +140,12 @@ impl Graph {
 }
 
 fn problem(pointer: String, position: source::Position, message: String) -> Vec<Problem> {
-    vec![Problem { pointer, line: position.line, column: position.column, message, severity: Severity::Error }]
+    vec![Problem {
+        pointer,
+        line: position.line,
+        column: position.column,
+        message,
+        severity: Severity::Error,
+        missing_argument: None,
+    }]
 }

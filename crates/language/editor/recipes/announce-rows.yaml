@@ -26,7 +26,6 @@ document:
             call: sheet.read
             with:
               path: <<file>>
-              leadingZeros: true
           list: .rows
           key: <<.column>>
           every: 1m

@@ -37,7 +37,6 @@ do:
       call: sheet.read
       with:
         path: <<file>>
-        leadingZeros: true
   - eachRow:
       for:
         in: ${ .rows }

@@ -57,7 +57,7 @@ groups:
         title: Set data
         icon: pencil
         manual: reference/tasks.md#set
-        words: variable assign map transform value filter sort sum total
+        words: variable assign map transform value
       - {word: wait, title: Wait for some time, icon: clock, manual: reference/tasks.md#wait, words: delay sleep pause timer}
       - {word: try, title: Catch errors and retry, icon: shield, manual: reference/tasks.md#try, words: error exception failure}
       - word: raise
@@ -74,6 +74,27 @@ groups:
         icon: document
         manual: reference/tasks.md#log
         words: print debug
+
+  - title: Lists
+    icon: list
+    hue: green
+    manual: guides/lists.md
+    words: rows records table
+    labels: {is: Comparison, by: By column, otherBy: Column of the other list, other: Other list, asText: Compare as text}
+    tasks:
+      - word: list.filter
+        title: Filter rows
+        main: [rows, column, is, value]
+        with: {rows: '${ .rows }', column: name, is: notEmpty}
+        words: select where only
+      - {word: list.sort, title: Sort rows, main: [rows, by, descending], with: {rows: '${ .rows }', by: name}, words: order}
+      - {word: list.group, title: Count and sum rows, main: [rows, by, sum], with: {rows: '${ .rows }'}, words: total aggregate pivot}
+      - {word: list.unique, title: Remove duplicate rows, main: [rows, by], with: {rows: '${ .rows }'}, words: distinct dedupe}
+      - word: list.join
+        title: Look up rows in another list
+        main: [rows, other, by, unmatched]
+        with: {rows: '${ .rows }', other: [], by: id}
+        words: merge match vlookup combine
 
   - title: Web and APIs
     icon: globe
@@ -135,6 +156,12 @@ groups:
       - {word: telegram.send, title: Send a Telegram message, main: [chat, text]}
       - {word: slack.sendFile, title: Send a file to Slack, main: [channel, path, text]}
       - {word: telegram.sendFile, title: Send a file to Telegram, main: [chat, path, text]}
+      - {word: telegram.sendPhoto, title: Send a picture to Telegram, main: [chat, path, text]}
+      - {word: telegram.sendLocation, title: Send a location to Telegram, main: [chat, latitude, longitude]}
+      - {word: telegram.edit, title: Change a Telegram message, main: [chat, id, text]}
+      - {word: telegram.delete, title: Delete a Telegram message, main: [chat, id]}
+      - {word: telegram.answer, title: Answer a button in Telegram, main: [id, text]}
+      - {word: telegram.updates, title: Receive from Telegram, main: [cursor]}
 
   - title: AI
     icon: spark
@@ -173,9 +200,22 @@ groups:
       - {word: google.gmail.send, title: Send an email with Gmail, main: [to, subject, text, html, attachments], icon: mail}
       - {word: google.gmail.search, title: Find emails in Gmail, main: [from, subject, unread], icon: mail}
       - {word: google.gmail.read, title: Read an email in Gmail, main: [id, saveTo], icon: mail, labels: {html: Include the HTML}}
+      - {word: google.gmail.download, title: Save an attachment from Gmail, main: [id, attachment, to], icon: mail}
+      - {word: google.gmail.label, title: Mark or archive an email in Gmail, main: [id, add, remove], icon: mail}
+      - {word: google.gmail.labels, title: List the labels of Gmail, icon: mail}
+      - {word: google.gmail.delete, title: Delete an email in Gmail, main: [id], icon: mail}
       - {word: google.drive.list, title: List a folder of Google Drive, main: [folder]}
       - {word: google.drive.download, title: Download from Google Drive, main: [from, to]}
       - {word: google.drive.upload, title: Upload to Google Drive, main: [from, folder]}
+      - {word: google.drive.search, title: Search Google Drive, main: [query]}
+      - {word: google.drive.info, title: Describe a file in Google Drive, main: [file]}
+      - {word: google.drive.makeFolder, title: Create a folder in Google Drive, main: [name, folder]}
+      - {word: google.drive.copy, title: Copy a file in Google Drive, main: [file, folder, name]}
+      - {word: google.drive.move, title: Move or rename in Google Drive, main: [file, folder, name]}
+      - {word: google.drive.delete, title: Delete from Google Drive, main: [file]}
+      - {word: google.drive.share, title: Share a file of Google Drive, main: [file, to, role]}
+      - {word: google.drive.unshare, title: Stop sharing a file of Google Drive, main: [file, permission]}
+      - {word: google.drive.permissions, title: List who can use a file of Google Drive, main: [file]}
 
   - title: Microsoft 365
     icon: cloud
@@ -254,6 +294,7 @@ groups:
       - {word: files.pack, title: Create an archive, main: [path, from], words: zip}
       - {word: files.unpack, title: Unpack an archive, main: [path, to], words: zip unzip}
       - {word: files.keep, title: Attach a file to the job, main: [path, name]}
+      - {word: files.timeZone, title: Get the time zone of the robot}
 
   - title: Databases
     icon: database

@@ -296,5 +296,5 @@ fn cloud_event(sample: Sample, type_name: &str, position: u64) -> Result<CloudEv
         Sample::Event(attributes) => members.extend(attributes),
         Sample::Error(_) => return Err("`listen` takes `output` or `event`".to_owned()),
     }
-    CloudEvent::new(members)
+    Ok(CloudEvent::new(members)?)
 }

@@ -84,7 +84,7 @@ pub struct Edited {
 /// Applies an edit. The file need not be a valid workflow, but it must be YAML or JSON.
 pub fn apply(text: &str, edit: &Edit) -> Result<Edited, Error> {
     let layout = Layout::new(text)?;
-    let mut draft = Draft { layout: &layout, expected: layout.root.to_value(), splices: Vec::new() };
+    let mut draft = PendingEdit { layout: &layout, expected: layout.root.to_value(), splices: Vec::new() };
     let task = match edit {
         Edit::Insert { target, name, body } => Some(draft.insert(target, name, body)?),
         Edit::MoveUp(task) => Some(draft.shift(task, -1)?),
@@ -95,7 +95,7 @@ pub fn apply(text: &str, edit: &Edit) -> Result<Edited, Error> {
         Edit::RenameKey { field, key } => draft.rename_key(field, key).map(|()| None)?,
         Edit::Remove(field) => draft.remove(field).map(|()| None)?,
     };
-    let Draft { expected, splices, .. } = draft;
+    let PendingEdit { expected, splices, .. } = draft;
     let is_expected = |text: &String| Layout::new(text).is_ok_and(|new| new.root.to_value() == expected);
     let text = splice::apply(text, splices).filter(is_expected).ok_or_else(unusual)?;
     Ok(Edited { text, task })
@@ -106,7 +106,7 @@ fn unusual() -> Error {
 }
 
 /// An edit in progress.
-struct Draft<'a> {
+struct PendingEdit<'a> {
     layout: &'a Layout<'a>,
     expected: Value,
     splices: Vec<Splice>,
@@ -120,7 +120,7 @@ struct Found<'a> {
     name: String,
 }
 
-impl<'a> Draft<'a> {
+impl<'a> PendingEdit<'a> {
     fn find(&self, task: &'a str) -> Result<Found<'a>, Error> {
         let found = || {
             let (item, name) = task.rsplit_once('/')?;

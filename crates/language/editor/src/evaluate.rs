@@ -14,6 +14,7 @@ pub fn evaluate(text: &str, input: &Value, variables: &Map<String, Value>, now_m
         variable: &|name| variables.get(name).map(Val::from).unwrap_or_default(),
         secret: &|_| Err("only robots can read secrets".to_owned()),
         now_ms,
+        has_rounded: false,
     };
     expr::begin_event();
     template.evaluate(&Val::from(input), &scope).map(|value| value.to_json()).map_err(Error::new)

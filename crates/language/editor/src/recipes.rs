@@ -15,7 +15,7 @@ use fleet_workflow::Severity;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-pub use self::question::{Kind, Question};
+pub use self::question::{AnswerError, Kind, Question};
 use crate::{fragment, member_path};
 
 /// The key of the question for the workflow's namespace. Every recipe has it.

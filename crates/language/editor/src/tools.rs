@@ -1,4 +1,4 @@
-//! The calls whose arguments have a schema: standard tools, built-in connectors and state. Each has a new task and a form.
+//! The calls whose arguments have a schema: standard tools, built-in connectors, state and lists. Each has a new task and a form.
 
 use std::sync::LazyLock;
 
@@ -7,6 +7,7 @@ use fleet_workflow::dsl::call::connection::{CONNECTED_SERVERS, CONNECTION};
 use fleet_workflow::dsl::call::state::{FUNCTIONS, StateFunction};
 use fleet_workflow::dsl::json_schema::Function;
 use fleet_workflow::dsl::tools::standard;
+use fleet_workflow::lists::{self, ListFunction};
 use fleet_workflow::source::Node;
 use serde_json::{Value, json};
 
@@ -15,13 +16,16 @@ use crate::form::rows::{self, Rows};
 use crate::form::typed::Meaning;
 use crate::{catalog, fragment};
 
-static STATE: LazyLock<Vec<Function>> = LazyLock::new(|| FUNCTIONS.iter().map(StateFunction::described).collect());
+static BUILT_IN: LazyLock<Vec<Function>> = LazyLock::new(|| {
+    let for_lists = lists::FUNCTIONS.iter().map(ListFunction::described);
+    FUNCTIONS.iter().map(StateFunction::described).chain(for_lists).collect()
+});
 static OPTIONAL_CONNECTION: LazyLock<Value> = LazyLock::new(
     || json!({ "type": "string", "description": "It stores the server and the login for all workflows of the namespace." }),
 );
 static TOOLS: LazyLock<Vec<Tool>> = LazyLock::new(|| {
     let tools = standard().iter().chain(built_in_tools()).map(|tool| Tool::new(tool.call(), &tool.arguments));
-    tools.chain(STATE.iter().map(|function| Tool::new(function.call.clone(), &function.arguments))).collect()
+    tools.chain(BUILT_IN.iter().map(|function| Tool::new(function.call.clone(), &function.arguments))).collect()
 });
 
 /// One of these calls.
@@ -58,6 +62,7 @@ impl Tool {
         let connection = CONNECTED_SERVERS.contains(&server).then(|| (CONNECTION, &*OPTIONAL_CONNECTION));
         let mut arguments: Vec<Argument> = properties
             .map(|(name, schema)| (name.as_str(), schema))
+            .filter(|(_, schema)| schema["deprecated"] != true)
             .chain(connection)
             .map(|(name, schema)| Argument {
                 name,
@@ -74,10 +79,6 @@ impl Tool {
         // Without a connection, the file would have an error, and the designer could show no data.
         if connector::is_built_in(server) {
             first.insert(CONNECTION.to_owned(), server.into());
-        }
-        // A new task should fail rather than guess its element. The default is off for the sake of older workflows.
-        if server == "browser" && arguments.iter().any(|argument| argument.name == "strict") {
-            first.insert("strict".to_owned(), true.into());
         }
 
         let yaml = |value: &Value| value.as_str().map_or_else(|| value.to_string(), fragment::string);

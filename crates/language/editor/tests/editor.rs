@@ -238,7 +238,7 @@ fn standard_tools_have_forms_from_their_schemas() {
     // An agent is valid only with functions.
     for entry in palette::tools().into_iter().filter(|entry| entry.word != "llm.agent") {
         let (text, task) = inserted(entry.body);
-        assert!(matches!(dry(&text, &json!({}), "").end, End::Completed(_)), "{text}");
+        assert!(matches!(dry(&text, &json!({"rows": []}), "").end, End::Completed(_)), "{text}");
         let fields = form::fields(&text, &task).unwrap();
         assert!(fields.iter().all(|field| field.pointer != "/with"), "{}", entry.word);
     }
@@ -364,14 +364,6 @@ fn every_example_of_a_help_text_can_be_typed() {
     }
     assert!(tried.len() > 30, "{tried:?}");
     assert!(structured.iter().all(|(text, _)| tried.iter().any(|(_, example)| example == text)), "{tried:?}");
-}
-
-#[test]
-fn browser_tasks_of_the_palette_are_strict() {
-    let body = |call: &str| palette::tools().into_iter().find(|entry| entry.word == call).unwrap().body;
-    assert_eq!(body("browser.click"), "call: browser.click\nwith:\n  strict: true");
-    assert_eq!(body("browser.type"), "call: browser.type\nwith:\n  strict: true");
-    assert_eq!(body("browser.open"), "call: browser.open");
 }
 
 #[test]
@@ -745,18 +737,4 @@ fn loop_goes_on_after_a_failed_item() {
 
     let undone = blocks::loops::set_going_on(&after.text, &after.task.unwrap(), false).unwrap();
     assert_eq!((data(&undone.text), undone.task), (data(&before.text), before.task));
-}
-
-#[test]
-fn hints_for_lists_suit_the_texts_of_a_csv_file() {
-    let fields = form::fields(&with_new_task("set"), "/do/0/a").unwrap();
-    let hint = fields.iter().find(|field| field.pointer == "/set").unwrap().hint;
-    let results = |input: Value| -> Value {
-        hint.split('`').skip(1).step_by(2).map(|example| evaluate(example, &input, &Map::new(), 0).unwrap()).collect()
-    };
-
-    let paid = json!({"paid": "TRUE", "amount": "100"});
-    let open = json!({"paid": "false", "amount": "20"});
-    assert_eq!(results(json!({"rows": [paid, open]})), json!([[paid], [open, paid], 120]));
-    assert_eq!(results(json!({"rows": []})), json!([[], [], 0]));
 }

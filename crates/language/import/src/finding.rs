@@ -6,7 +6,14 @@ use fleet_workflow::{Problem, Severity};
 /// A reason to refuse the file.
 pub(crate) fn error(pointer: &str, position: Position, message: impl Into<String>) -> Problem {
     let Position { line, column } = position;
-    Problem { pointer: pointer.to_owned(), line, column, message: message.into(), severity: Severity::Error }
+    Problem {
+        pointer: pointer.to_owned(),
+        line,
+        column,
+        message: message.into(),
+        severity: Severity::Error,
+        missing_argument: None,
+    }
 }
 
 /// A part of the file that is ignored or behaves differently.

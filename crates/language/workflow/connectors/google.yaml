@@ -9,8 +9,7 @@ connection:
   scopes: >-
     https://www.googleapis.com/auth/spreadsheets
     https://www.googleapis.com/auth/drive
-    https://www.googleapis.com/auth/gmail.readonly
-    https://www.googleapis.com/auth/gmail.send
+    https://www.googleapis.com/auth/gmail.modify
 
 # Drive and Gmail report rate limits with the status 403.
 error: |-
@@ -287,31 +286,6 @@ operations:
                  | $steps.grid[$at][$column] | numbers | select(tostring != $text and (tostring | digits) != ($text | digits))
                  | "a cell in `\($name)` displays \(.) as \($text | tojson), so that text may mean the old number or a new one" ] }
         fail: {message: '${ $item }; pass a number, or omit the column', status: 409}
-      # The result of a formula may have been read and written back, or may be meant to replace the formula.
-      - &findKeptCells
-        name: keptCells
-        set: |-
-          ${ def filled: if . == null then "" else . end;
-             .key as $key
-             | [ $steps.matched[] | .row as $row | .at[] as $at
-                 | $steps.columns | to_entries[] as {key: $column, value: $name}
-                 | select($name != $key and ($row | has($name)))
-                 | $row[$name] | filled
-                 | select(. == ($steps.grid[$at][$column] | filled) or (. != "" and . == $steps.displayed[$at][$column]))
-                 | [$at, $column] ] }
-      - &findKeptFormulas
-        name: keptFormulas
-        if: ${ $steps.keptCells != [] }
-        request:
-          url: https://sheets.googleapis.com/v4/spreadsheets/${ .spreadsheet }/values/${ $steps.sheet.range | @uri }
-          query: {valueRenderOption: FORMULA}
-          confirm: *hasRange
-          output: |-
-            ${ ($response.content.values // [])[.firstRow - 1:] as $entered
-              | [ $steps.keptCells[] as [$at, $column]
-                  | $entered[$at][$column] | strings | select(startswith("=") and . != $steps.grid[$at][$column])
-                  | $steps.columns[$column] ]
-              | unique }
       - *planChanges
       - if: ${ $steps.changes != [] }
         request:
@@ -324,13 +298,7 @@ operations:
           confirm: *isApplied
       - *detectConflicts
       - *refuseConflicts
-      - &collectDoubts
-        name: doubts
-        set: |-
-          ${ [ $steps.keptFormulas | values | select(. != [])
-               | "cells in \(tojson) keep their formulas, which already give these values; omit the columns, or edit the sheet" ]
-            | if . == [] then {} else {warnings: ., warningDetails: map({kind: "ambiguous", text: .})} end }
-    output: '${ {sheet: $steps.sheet.title, count: (.rows | length)} + $steps.doubts }'
+    output: '${ {sheet: $steps.sheet.title, count: (.rows | length)} }'
 
   sheets.upsert:
     description: Updates the rows whose key exists, and appends the others. Returns `sheet`, `count`, `updated` and `appended`.
@@ -351,41 +319,38 @@ operations:
       - *findRepeatedKeys
       - *refuseRepeatedKeys
       - *refuseRoundedTexts
-      - *findKeptCells
-      - *findKeptFormulas
       - *planChanges
       - *applyChanges
       - *detectConflicts
       - *refuseConflicts
-      - *collectDoubts
     output: |-
       ${ { sheet: $steps.sheet.title,
            count: (.rows | length),
            updated: ($steps.matched | map(select(.at != [])) | length),
-           appended: ($steps.matched | map(select(.at == [])) | length) } + $steps.doubts }
+           appended: ($steps.matched | map(select(.at == [])) | length) } }
 
   drive.list:
     description: >-
-      Lists a folder. Returns `count`, `more`, and `entries` with `id`, `name`, `type`, `mediaType`, `size`, `modified` and `url`.
+      Lists a folder. Returns `count`, `more`, and `entries` with the fields of `drive.info`.
     input:
       type: object
       additionalProperties: false
       properties:
         folder: &folder {type: string, pattern: '^[A-Za-z0-9_-]+$', default: root, description: The id of a folder or shared drive.}
         name: {type: string, minLength: 1, description: Only entries with exactly this name.}
-        limit: {type: integer, minimum: 1, description: 'The most entries to return. Default: all.'}
+        limit: &entryLimit {type: integer, minimum: 1, description: 'The most entries to return. Default: all.'}
         omitIfNull: &omitPlace {type: array, items: {type: string, enum: [folder, name]}, description: *omission}
     steps:
       - {name: name, set: '${ .name }'}
       # A search alone may show an inaccessible folder as empty.
       - &findFolder
         name: folder
-        request:
+        request: &folderRequest
           url: https://www.googleapis.com/drive/v3/files/{folder}
           query: {supportsAllDrives: true, fields: 'id,mimeType,driveId,trashed'}
           confirm: &isFile ${ $response.content.mimeType }
       - &requireFolder
-        if: ${ $steps.folder | .mimeType != "application/vnd.google-apps.folder" or .trashed == true }
+        if: ${ $steps.folder | . != null and (.mimeType != "application/vnd.google-apps.folder" or .trashed == true) }
         fail: {message: '`${ .folder }` is not a folder, or is in the trash'}
       - &listFolder
         name: listed
@@ -401,23 +366,275 @@ operations:
             supportsAllDrives: true
             includeItemsFromAllDrives: true
             orderBy: name
-            fields: nextPageToken,incompleteSearch,files(id,name,mimeType,size,modifiedTime,webViewLink)
+            fields: &listFields
+              nextPageToken,incompleteSearch,files(id,name,mimeType,size,createdTime,modifiedTime,webViewLink,webContentLink,parents,description,starred,trashed,shared)
             pageSize: 1000
             pageToken: ${ $page }
-          confirm: ${ $response.content.files | type == "array" }
-          pages:
+          confirm: &isFileList ${ $response.content.files | type == "array" }
+          pages: &filePages
             items: |-
               ${ $response.content | if .incompleteSearch then error("Google returned an incomplete list") else .files end
-                | map(select(.name == ($steps.name // .name)) | {
-                    id, name,
-                    type: (if .mimeType == "application/vnd.google-apps.folder" then "folder" else "file" end),
-                    mediaType: .mimeType,
-                    size: (.size | if . then tonumber else null end),
-                    modified: .modifiedTime,
-                    url: .webViewLink }) }
+                | map(select(.name == ($steps.name // .name))) }
             next: ${ $response.content.nextPageToken }
             limit: ${ .limit }
-    output: '${ $steps.listed | {entries: .items, count: (.items | length), more} }'
+      - &describeFiles
+        name: entries
+        set: |-
+          ${ $steps.listed.items // [$steps.file] | map({
+               id, name,
+               type: (if .mimeType == "application/vnd.google-apps.folder" then "folder" else "file" end),
+               mediaType: .mimeType,
+               size: (.size | if . then tonumber else null end),
+               created: .createdTime,
+               modified: .modifiedTime,
+               url: .webViewLink,
+               downloadUrl: .webContentLink,
+               parents: (.parents // []),
+               description,
+               starred: (.starred == true),
+               trashed: (.trashed == true),
+               shared: (.shared == true) }) }
+    output: &entries '${ {entries: $steps.entries, count: ($steps.entries | length), more: $steps.listed.more} }'
+
+  drive.search:
+    description: Finds files in all folders. Returns the same as `drive.list`.
+    input:
+      type: object
+      additionalProperties: false
+      required: [query]
+      properties:
+        query: {type: string, pattern: '\S', description: "A condition in Drive's query language, such as name contains 'invoice'."}
+        trashed: {type: boolean, default: false, description: Whether to search the trash too.}
+        sharedDrives: {type: boolean, default: true, description: Whether to search shared drives too.}
+        limit: *entryLimit
+    steps:
+      - name: listed
+        request:
+          url: https://www.googleapis.com/drive/v3/files
+          query:
+            q: ${ "(\(.query))" + if .trashed then "" else " and trashed = false" end }
+            corpora: ${ if .sharedDrives then "allDrives" else "user" end }
+            supportsAllDrives: true
+            includeItemsFromAllDrives: ${ .sharedDrives }
+            # Google refuses to sort a search in the content.
+            orderBy: ${ if .query | contains("fullText") then null else "name" end }
+            fields: *listFields
+            pageSize: 1000
+            pageToken: ${ $page }
+          confirm: *isFileList
+          pages: *filePages
+      - *describeFiles
+    output: *entries
+
+  drive.info:
+    description: >-
+      Describes a file or folder. Returns `id`, `name`, `type`, `mediaType`, `size`, `created`, `modified`, `url`, `downloadUrl`,
+      `parents`, `description`, `starred`, `trashed` and `shared`.
+    input: &oneFile
+      type: object
+      additionalProperties: false
+      required: [file]
+      properties:
+        file: &file {type: string, pattern: '^[A-Za-z0-9_-]+$', description: The `id` of the file or folder.}
+    steps:
+      - &findFile
+        name: file
+        request:
+          url: https://www.googleapis.com/drive/v3/files/{file}
+          query: &fileQuery
+            supportsAllDrives: true
+            fields: &fileFields id,name,mimeType,size,createdTime,modifiedTime,webViewLink,webContentLink,parents,description,starred,trashed,shared
+          confirm: *isFile
+      - *describeFiles
+    output: &entry ${ $steps.entries[0] }
+
+  drive.makeFolder:
+    description: Creates a folder, even if another has its name. Returns the same as `drive.info`.
+    input:
+      type: object
+      additionalProperties: false
+      required: [name]
+      properties:
+        name: {type: string, minLength: 1, description: Its name.}
+        folder: *folder
+        description: {type: string, description: The description that Drive shows.}
+        omitIfNull: *omitPlace
+    steps:
+      - *findFolder
+      - *requireFolder
+      - name: file
+        request:
+          method: POST
+          url: https://www.googleapis.com/drive/v3/files
+          query: *fileQuery
+          json: '${ {name, description, mimeType: "application/vnd.google-apps.folder", parents: [$steps.folder.id]} }'
+          confirm: *isFile
+      - *describeFiles
+    output: *entry
+
+  drive.copy:
+    description: Copies a file, even if another has the new name. Returns the same as `drive.info`.
+    input: &newPlace
+      type: object
+      additionalProperties: false
+      required: [file]
+      properties:
+        file: *file
+        folder: {type: string, pattern: '^[A-Za-z0-9_-]+$', description: 'The id of the new folder. Default: the present one.'}
+        name: {type: string, minLength: 1, description: The new name.}
+        omitIfNull: *omitPlace
+    steps:
+      - &findNewFolder {name: folder, if: '${ .folder != null }', request: *folderRequest}
+      - *requireFolder
+      - name: file
+        request:
+          method: POST
+          url: https://www.googleapis.com/drive/v3/files/{file}/copy
+          query: *fileQuery
+          json: '${ {name, parents: (if $steps.folder then [$steps.folder.id] else null end)} }'
+          confirm: *isFile
+      - *describeFiles
+    output: *entry
+
+  drive.move:
+    description: Moves or renames a file or folder. Returns the same as `drive.info`.
+    input: *newPlace
+    steps:
+      - if: ${ .folder == null and .name == null }
+        fail: {message: 'give `folder`, `name` or both'}
+      - *findNewFolder
+      - *requireFolder
+      - name: parents
+        if: ${ .folder != null }
+        request:
+          url: https://www.googleapis.com/drive/v3/files/{file}
+          query: *fileQuery
+          confirm: *isFile
+          output: |-
+            ${ ($response.content.parents // []) as $old | {added: ([$steps.folder.id] - $old), removed: ($old - [$steps.folder.id])}
+              | map_values(if . == [] then null else join(",") end) }
+      - name: file
+        request:
+          method: PATCH
+          url: https://www.googleapis.com/drive/v3/files/{file}
+          query:
+            supportsAllDrives: true
+            fields: *fileFields
+            addParents: ${ $steps.parents.added }
+            removeParents: ${ $steps.parents.removed }
+          repeatable: true
+          startsOver: true
+          json: {name: '${ .name }'}
+          confirm: *isFile
+      - *describeFiles
+    output: *entry
+
+  drive.delete:
+    description: Moves a file or folder to the trash. Returns its `id`.
+    input:
+      type: object
+      additionalProperties: false
+      required: [file]
+      properties:
+        file: *file
+        permanent: {type: boolean, default: false, description: 'Whether to delete it for good, with all its content.'}
+    steps:
+      - *findFile
+      - if: ${ .permanent | not }
+        request:
+          method: PATCH
+          url: https://www.googleapis.com/drive/v3/files/{file}
+          query: *fileQuery
+          repeatable: true
+          json: {trashed: true}
+          confirm: ${ $response.content.trashed }
+      - if: ${ .permanent }
+        request:
+          method: DELETE
+          url: https://www.googleapis.com/drive/v3/files/{file}
+          query: {supportsAllDrives: true}
+          repeatable: true
+          # It has just existed, so an earlier attempt has deleted it.
+          accept: [404]
+          confirm: &isDeleted ${ $response.status == 204 or $response.content.error.code == 404 }
+    output: {id: '${ .file }'}
+
+  drive.permissions:
+    description: >-
+      Lists who can use a file or folder. Returns `count`, and `permissions` with `id`, `type`, `role`, `address`, `domain`, `name`,
+      `expires` and `deleted`.
+    input: *oneFile
+    steps:
+      - name: granted
+        request:
+          url: https://www.googleapis.com/drive/v3/files/{file}/permissions
+          query:
+            supportsAllDrives: true
+            fields: nextPageToken,permissions(id,type,role,emailAddress,domain,displayName,expirationTime,deleted)
+            pageToken: ${ $page }
+          confirm: ${ $response.content.permissions | type == "array" }
+          pages: {items: '${ $response.content.permissions }', next: '${ $response.content.nextPageToken }'}
+      - &describePermissions
+        name: permissions
+        set: |-
+          ${ $steps.granted | .items // [.]
+            | map({id, type, role, address: .emailAddress, domain, name: .displayName, expires: .expirationTime, deleted: (.deleted == true)}) }
+    output: '${ {permissions: $steps.permissions, count: ($steps.permissions | length)} }'
+
+  drive.share:
+    description: Lets others use a file or folder. Returns the fields of a permission, and the file's `url`.
+    input:
+      type: object
+      additionalProperties: false
+      required: [file]
+      properties:
+        file: *file
+        type: {type: string, enum: [user, group, domain, anyone], default: user, description: 'Who gets access. `anyone` is everybody who has the link.'}
+        to: {type: string, minLength: 1, description: 'The address of the user or group, or the domain.'}
+        role: {type: string, enum: [reader, commenter, writer], default: reader, description: What they may do.}
+        notify: {type: boolean, default: true, description: Whether Google sends mail to a user or group.}
+        text: {type: string, description: A message in that mail.}
+    steps:
+      - if: ${ (.type == "anyone") != (.to == null) }
+        fail: {message: 'give `to` for a user, group or domain, and omit it for `anyone`'}
+      - {name: hasAddress, set: '${ .type | IN("user", "group") }'}
+      - *findFile
+      - name: granted
+        request:
+          method: POST
+          url: https://www.googleapis.com/drive/v3/files/{file}/permissions
+          query:
+            supportsAllDrives: true
+            fields: id,type,role,emailAddress,domain,displayName,expirationTime,deleted
+            sendNotificationEmail: ${ if $steps.hasAddress then .notify else null end }
+            emailMessage: ${ if $steps.hasAddress and .notify then .text else null end }
+          json: '${ {type, role, (if $steps.hasAddress then "emailAddress" else "domain" end): .to} }'
+          confirm: ${ $response.content | .id and .role }
+      - *describePermissions
+    output: '${ $steps.permissions[0] + {url: $steps.file.webViewLink} }'
+
+  drive.unshare:
+    description: Removes a permission from a file or folder. Returns its `id`.
+    input:
+      type: object
+      additionalProperties: false
+      required: [file, permission]
+      properties:
+        file: *file
+        permission: {type: string, pattern: '^[A-Za-z0-9_-]+$', description: The `id` of the permission.}
+    steps:
+      - request:
+          url: https://www.googleapis.com/drive/v3/files/{file}/permissions/{permission}
+          query: {supportsAllDrives: true}
+          confirm: ${ $response.content.id }
+      - request:
+          method: DELETE
+          url: https://www.googleapis.com/drive/v3/files/{file}/permissions/{permission}
+          query: {supportsAllDrives: true}
+          repeatable: true
+          accept: [404]
+          confirm: *isDeleted
+    output: {id: '${ .permission }'}
 
   drive.download:
     description: Copies a file to the robot. Returns `path`, `size` and `sha256`.
@@ -493,7 +710,7 @@ operations:
       - *requireFolder
       # Drive itself would add a second file with the same name.
       - *listFolder
-      - if: ${ $steps.listed.items | length > 1 or any(.mediaType | startswith("application/vnd.google-apps.")) }
+      - if: ${ $steps.listed.items | length > 1 or any(.mimeType | startswith("application/vnd.google-apps.")) }
         fail: {message: '`${ $steps.name }` names several files, a folder or a Google document; choose another `name`', status: 409}
       - if: ${ $steps.listed.items != [] and (.overwrite | not) }
         fail: {message: '`${ $steps.name }` exists; set `overwrite: true` to replace it', status: 409}
@@ -535,7 +752,7 @@ operations:
   gmail.search:
     description: >-
       Finds messages, the newest first. Returns `count`, `more`, and `messages` with `id`, `messageId`, `from`, `fromName`, `to`, `cc`,
-      `replyTo`, `subject`, `receivedAt`, `unread` and `flagged`.
+      `replyTo`, `subject`, `receivedAt`, `unread`, `flagged`, `threadId`, `snippet`, `labels`, and the `headers` `from`, `to`, `cc` and `date`.
     input:
       type: object
       additionalProperties: false
@@ -553,8 +770,8 @@ operations:
       - name: labels
         request:
           url: https://gmail.googleapis.com/gmail/v1/users/me/labels
-          confirm: ${ $response.content.labels | type == "array" }
-          output: '${ $response.content.labels | map({(.name | ascii_downcase): .id}) | {anywhere: null} + add }'
+          confirm: &isLabelList ${ $response.content.labels | type == "array" }
+          output: '${ $response.content.labels | map({(.id | ascii_downcase): .id}) + map({(.name | ascii_downcase): .id}) | {anywhere: null} + add }'
       - if: ${ .folder | ascii_downcase | in($steps.labels) | not }
         fail: {message: 'there is no label `${ .folder }`; the labels are ${ $steps.labels | keys }', status: 404}
       - name: found
@@ -584,7 +801,7 @@ operations:
         each: ${ $steps.found.items }
         request:
           url: https://gmail.googleapis.com/gmail/v1/users/me/messages/${ $item.id | @uri }
-          query: {format: metadata, metadataHeaders: [Message-ID, From, To, Cc, Reply-To, Subject]}
+          query: {format: metadata, metadataHeaders: [Message-ID, From, To, Cc, Reply-To, Subject, Date]}
           # A message may have been deleted since the search.
           accept: [404]
           confirm: ${ $response.content | .internalDate or .error.code == 404 }
@@ -607,19 +824,23 @@ operations:
                subject: (header("subject")[0] // ""),
                receivedAt: (.internalDate | tonumber / 1000 | floor | todate),
                unread: any(.labelIds[]?; . == "UNREAD"),
-               flagged: any(.labelIds[]?; . == "STARRED") }) }
+               flagged: any(.labelIds[]?; . == "STARRED"),
+               threadId,
+               snippet: (.snippet // ""),
+               labels: (.labelIds // []),
+               headers: ([("from", "to", "cc", "date") as $name | {($name): (header($name) | join(", "))}] | add) }) }
     output: '${ {messages: $steps.messages, count: ($steps.messages | length), more: $steps.found.more} }'
 
   gmail.read:
     description: >-
-      Reads a message and leaves it unread. Returns the fields of a search, `text`, and `attachments` with `name`, `mediaType`, `size`
-      and `path`.
+      Reads a message and leaves it unread. Returns the fields of a search, `text`, and `attachments` with `id`, `name`,
+      `mediaType`, `size` and `path`.
     input:
       type: object
       additionalProperties: false
       required: [id]
       properties:
-        id: {type: string, pattern: '^[A-Za-z0-9_-]+$', description: The `id` from a search.}
+        id: &messageId {type: string, pattern: '^[A-Za-z0-9_-]+$', description: The `id` from a search.}
         html: {type: boolean, default: false, description: Whether to return `html` as well.}
         saveTo: {type: string, format: path, minLength: 1, description: 'The folder for attachments, which are saved as ID/NUMBER-NAME.'}
     steps:
@@ -701,12 +922,93 @@ operations:
     output: |-
       ${ $steps.messages[0] + {
           text: $steps.bodies.text,
-          attachments: ($steps.parts | map(select(.isBody | not) | {name, mediaType, size})
+          attachments: ($steps.parts | map(select(.isBody | not) | {id: .attachmentId, name, mediaType, size})
             | to_entries | map(.value + {path: $steps.saved[.key].path}))
         } + if .html or $steps.bodies.lacksText then {html: $steps.bodies.html} else {} end }
 
+  gmail.download:
+    description: Copies one attachment to the robot. Returns `path` and `size`.
+    input:
+      type: object
+      additionalProperties: false
+      required: [id, attachment, to]
+      properties:
+        id: *messageId
+        attachment: {type: string, pattern: '^[A-Za-z0-9_-]+$', description: The `id` of the attachment.}
+        to: {type: string, format: path, minLength: 1, description: Its path on the robot.}
+    steps:
+      - name: content
+        request:
+          url: https://gmail.googleapis.com/gmail/v1/users/me/messages/{id}/attachments/{attachment}
+          confirm: ${ $response.content | .size == 0 or (.size and .data) }
+      - name: saved
+        write: {path: '${ .to }', base64: '${ $steps.content.data // "" }'}
+    output: '${ {path: $steps.saved.path, size: $steps.content.size} }'
+
+  gmail.labels:
+    description: Lists the labels. Returns `count`, and `labels` with `id`, `name` and `type`.
+    input: {type: object, additionalProperties: false, properties: {}}
+    steps:
+      - &listLabels
+        name: labels
+        request:
+          url: https://gmail.googleapis.com/gmail/v1/users/me/labels
+          confirm: *isLabelList
+          output: ${ $response.content.labels | map({id, name, type}) }
+    output: '${ {labels: $steps.labels, count: ($steps.labels | length)} }'
+
+  gmail.label:
+    description: >-
+      Adds and removes labels. Remove `UNREAD` to mark a message as read, and `INBOX` to archive it. Returns `count`, and `messages`
+      with `id` and `labels`.
+    input:
+      type: object
+      additionalProperties: false
+      required: [id]
+      properties:
+        id: {type: [string, array], pattern: '^[A-Za-z0-9_-]+$', items: *messageId, description: 'The `id` from a search, or a list of them.'}
+        add: {type: array, items: {type: string}, default: [], description: The names or ids of the labels to add.}
+        remove: {type: array, items: {type: string}, default: [], description: The names or ids of the labels to remove.}
+        omitIfNull: {type: array, items: {type: string, enum: [add, remove]}, description: *omission}
+    steps:
+      - if: ${ .add + .remove == [] }
+        fail: {message: 'give a label in `add` or `remove`'}
+      - *listLabels
+      - name: ids
+        set: '${ $steps.labels | map({(.name | ascii_downcase): .id}) + map({(.id | ascii_downcase): .id}) | add }'
+      - each: ${ .add + .remove | map(select($steps.ids[ascii_downcase] == null)) }
+        fail: {message: 'there is no label `${ $item }`; the labels are ${ $steps.labels | map(.name) }', status: 404}
+      - name: messages
+        each: ${ [.id] | flatten }
+        request:
+          method: POST
+          url: https://gmail.googleapis.com/gmail/v1/users/me/messages/${ $item }/modify
+          repeatable: true
+          json: '${ {addLabelIds: .add, removeLabelIds: .remove} | map_values(map($steps.ids[ascii_downcase])) }'
+          confirm: &isMessage ${ $response.content | .id and .threadId }
+          output: '${ $response.content | {id, labels: (.labelIds // [])} }'
+    output: '${ {messages: $steps.messages, count: ($steps.messages | length)} }'
+
+  gmail.delete:
+    description: Moves a message to the trash. Returns its `id`.
+    input:
+      type: object
+      additionalProperties: false
+      required: [id]
+      properties:
+        id: *messageId
+    steps:
+      - request:
+          method: POST
+          url: https://gmail.googleapis.com/gmail/v1/users/me/messages/{id}/trash
+          repeatable: true
+          # Google refuses a POST that does not state its length.
+          json: {}
+          confirm: *isMessage
+    output: {id: '${ .id }'}
+
   gmail.send:
-    description: Sends a message. Returns `id` and `recipients`.
+    description: Sends a message. Returns `id`, `threadId` and `recipients`.
     input:
       type: object
       additionalProperties: false
@@ -796,4 +1098,4 @@ operations:
                  else . end
                | join("\r\n") }
           confirm: ${ $response.content | .id and .threadId }
-    output: '${ {id: $steps.sent.id, recipients: $steps.recipients} }'
+    output: '${ {id: $steps.sent.id, threadId: $steps.sent.threadId, recipients: $steps.recipients} }'

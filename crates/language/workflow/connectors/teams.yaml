@@ -33,8 +33,7 @@ operations:
       # The webhook would accept a larger card, and then fail to post it.
       - if: ${ $steps.body | tojson | utf8bytelength > 27000 }
         fail: {message: 'Teams accepts at most 28 KB, and each line takes about 90 bytes more than its text; shorten the message'}
-      - name: doubts
-        request:
+      - request:
           method: POST
           url: ''
           json:
@@ -46,9 +45,4 @@ operations:
           confirm: |-
             ${ $response | .status == 202 or (.headers | keys | any(startswith("x-ms-")))
               or (.content | tostring | . == "1" or test("isSuccessStatusCode.:true")) }
-          # Microsoft does not promise its headers, so their absence is no error.
-          output: |-
-            ${ [ $response | select(.status == 202 and (.headers | keys | any(startswith("x-ms-")) | not))
-                | "the response may be from a gateway instead of Teams; check that the message has arrived" ]
-              | if . == [] then {} else {warnings: ., warningDetails: map({kind: "unconfirmed", text: .})} end }
-    output: '${ {accepted: true} + $steps.doubts }'
+    output: {accepted: true}

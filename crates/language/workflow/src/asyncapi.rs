@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::address::AddressError;
 pub use self::bindings::Bindings;
 pub use self::describe::describe;
 

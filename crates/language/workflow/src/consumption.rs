@@ -13,6 +13,27 @@ use crate::machine::event::Event;
 use crate::machine::{CompiledWorkflow, JobContext, Listener, Machine};
 use crate::validate::parse_definition;
 
+/// Why a text is no strategy.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum StrategyError {
+    /// The parser has found this mistake.
+    #[error("`on` is not JSON: {0}")]
+    NotJson(String),
+    /// The validator has found this mistake first.
+    #[error("{0}")]
+    Invalid(String),
+    /// It would start jobs without any event.
+    #[error("`all` needs at least one event filter")]
+    NoFilter,
+}
+
+/// The message, for callers that only show it.
+impl From<StrategyError> for String {
+    fn from(error: StrategyError) -> Self {
+        error.to_string()
+    }
+}
+
 /// Selects events by a strategy (`all`, `any` or `one`), again after each start.
 #[derive(Clone, Debug)]
 pub struct Consumption {
@@ -26,8 +47,9 @@ impl Consumption {
     ///
     /// # Errors
     /// The first mistake in it.
-    pub fn new(strategy: &str) -> Result<Self, String> {
-        let strategy: Value = serde_json::from_str(strategy).map_err(|error| format!("`on` is not JSON: {error}"))?;
+    pub fn new(strategy: &str) -> Result<Self, StrategyError> {
+        let strategy: Value =
+            serde_json::from_str(strategy).map_err(|error| StrategyError::NotJson(error.to_string()))?;
         let definition = json!({
             "document": { "dsl": "1.0.3", "namespace": "schedule", "name": "on", "version": "1.0.0" },
             "do": [{ "events": { "listen": { "to": strategy, "read": "envelope" } } }],
@@ -40,7 +62,7 @@ impl Consumption {
         let machine = listen(&workflow);
         match machine.listeners().pop() {
             Some(listener) => Ok(Self { workflow, machine, listener }),
-            None => Err("`all` needs at least one event filter".to_owned()),
+            None => Err(StrategyError::NoFilter),
         }
     }
 
@@ -84,8 +106,8 @@ fn listen(workflow: &Arc<CompiledWorkflow>) -> Machine {
     machine
 }
 
-fn first(mut messages: impl Iterator<Item = String>) -> String {
-    messages.next().unwrap_or_default()
+fn first(mut messages: impl Iterator<Item = String>) -> StrategyError {
+    StrategyError::Invalid(messages.next().unwrap_or_default())
 }
 
 #[cfg(test)]
@@ -154,9 +176,9 @@ mod tests {
 
     #[test]
     fn mistakes_in_a_strategy_are_named() {
-        let refusal = |strategy: Value| Consumption::new(&strategy.to_string()).expect_err("it is wrong");
+        let refusal = |strategy: Value| Consumption::new(&strategy.to_string()).expect_err("it is wrong").to_string();
         assert!(refusal(json!({ "one": { "with": {} } })).contains("at least one attribute"));
         assert!(refusal(json!({ "all": [] })).contains("at least one event filter"));
-        assert!(Consumption::new("{").expect_err("no JSON").contains("not JSON"));
+        assert!(matches!(Consumption::new("{"), Err(StrategyError::NotJson(_))));
     }
 }

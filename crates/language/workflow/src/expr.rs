@@ -17,6 +17,7 @@
 pub(crate) mod advice;
 mod arithmetic;
 mod deletion;
+mod error;
 mod exact;
 mod instrument;
 mod interrupt;
@@ -42,11 +43,12 @@ mod update;
 pub mod uri;
 pub mod val;
 
+pub use error::{EngineFailure, EvaluationError, ExpressionError, Malformation};
 pub use interrupt::{Interrupt, InterruptOnDrop};
-pub(crate) use long_integers::may_be_rounded;
 pub use long_integers::rounds_integer;
+pub(crate) use long_integers::{contains_rounded, may_be_rounded};
 pub use meter::{LARGE_VALUE_BYTES_MAX, RESULT_BYTES_MAX, VALUE_BYTES_MAX, VALUE_DEPTH_MAX, begin_event};
-pub(crate) use meter::{take_rounding, take_usage};
+pub(crate) use meter::{add_work, take_rounding, take_usage};
 pub use program::Program;
 pub(crate) use strict::DATA_SOURCE;
 pub use strict::{Demand, member_path};
@@ -101,6 +103,8 @@ pub struct Scope<'a> {
     pub secret: &'a dyn Fn(&[String]) -> Result<Val, String>,
     /// The recorded time, milliseconds since the epoch.
     pub now_ms: u64,
+    /// Whether the job has received an integer that lost digits. Only then does a strict evaluation search its whole result for one.
+    pub has_rounded: bool,
 }
 
 /// The text inside `${ … }` if the string contains nothing else.
@@ -113,6 +117,6 @@ pub fn expression_body(text: &str) -> Option<&str> {
 }
 
 /// Checks an expression, bare or in `${ }`.
-pub fn check<'a>(text: &str, names: impl Into<Names<'a>>) -> Result<(), String> {
+pub fn check<'a>(text: &str, names: impl Into<Names<'a>>) -> Result<(), ExpressionError> {
     Template::compile_expression(text, names.into()).map(|_| ())
 }

@@ -12,6 +12,7 @@ pub mod expr;
 pub mod hosts;
 pub mod http_date;
 pub mod json_text;
+pub mod lists;
 pub mod machine;
 pub mod openapi;
 pub mod platform;
@@ -24,7 +25,7 @@ pub mod validate;
 pub use dsl::Workflow;
 pub use fleet_core::text;
 pub use fleet_journal::{cloud_event, without_nulls};
-pub use problem::{Problem, Severity};
+pub use problem::{MissingArgument, Problem, Severity};
 pub use validate::{
     ANY_HOST_WORD, FILE_WORD, FOLDER_WORD, GRAPH_WORD, Parsed, SECRET_WORD, needs, parse, parse_definition,
     parse_without_advice, unsupported,

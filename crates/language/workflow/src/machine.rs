@@ -137,8 +137,9 @@ impl Machine {
     pub fn start(workflow: Arc<CompiledWorkflow>, context: JobContext, input: &serde_json::Value) -> Self {
         let root = Sequence { block: workflow.root, path: "/do".to_owned(), visits: Vec::new() };
         let mut reports = vec![report::Report::default(); workflow.tasks.len()];
+        let has_rounded = crate::expr::may_be_rounded(input);
         if let Some(first) = workflow.order.first()
-            && crate::expr::may_be_rounded(input)
+            && has_rounded
         {
             reports[*first].rounded = Some(rounding::Rounded::Input);
         }
@@ -150,7 +151,7 @@ impl Machine {
         }
 
         let folder = fleet_journal::folder::FolderState::of_trigger(&context.job_id, input).map(Box::new);
-        let state = State { raw_input: Val::from(input), root, reports, folder, ..State::default() };
+        let state = State { raw_input: Val::from(input), root, has_rounded, reports, folder, ..State::default() };
         Self {
             workflow,
             context,

@@ -10,6 +10,7 @@
 mod body;
 mod describe;
 mod document;
+mod error;
 pub(crate) mod fill;
 mod form;
 mod request;
@@ -21,6 +22,8 @@ mod yaml;
 use serde::{Deserialize, Serialize};
 
 pub use self::describe::describe;
+pub use self::error::{DocumentError, RequestError, VariableError};
+pub use self::fill::AddressTooLong;
 pub use self::request::Request;
 pub use self::server::{Server, Variable};
 

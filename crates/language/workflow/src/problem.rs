@@ -32,11 +32,23 @@ pub struct Problem {
     pub message: String,
     /// Error or warning.
     pub severity: Severity,
+    /// The argument that a call lacks, if that is the problem. Only the process that has checked the file knows it.
+    #[serde(skip)]
+    pub missing_argument: Option<Box<MissingArgument>>,
+}
+
+/// A required argument that a call of a tool lacks.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MissingArgument {
+    /// The name of the tool, as `call` has it.
+    pub call: String,
+    /// The name of the argument.
+    pub name: String,
 }
 
 impl Problem {
     pub(crate) fn new(pointer: String, position: Position, severity: Severity, message: String) -> Self {
-        Self { pointer, line: position.line, column: position.column, message, severity }
+        Self { pointer, line: position.line, column: position.column, message, severity, missing_argument: None }
     }
 }
 

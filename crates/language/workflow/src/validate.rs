@@ -258,7 +258,7 @@ impl<'a> Needs<'a> {
             TaskKind::Call(Call::Tool(call)) if call.is_connector() => self.connector(call),
             TaskKind::Call(Call::Tool(call)) => self.tool_server(&call.server),
             TaskKind::Call(Call::Code(call)) => self.code(call),
-            TaskKind::Call(Call::Log(_) | Call::Step(_)) => {}
+            TaskKind::Call(Call::List(_) | Call::Log(_) | Call::Step(_)) => {}
             TaskKind::Call(Call::A2a(call)) => {
                 // The address of the agent is in its card, which has not been read yet.
                 if call.agent_card.is_some() {

@@ -12,7 +12,7 @@ const FIRST_EXACT: u32 = 10;
 fn run(text: &str) -> Result<serde_json::Value, String> {
     begin_event();
     let program = Program::compile(text, &["input"])?;
-    program.evaluate(&Val::from(json!({"a": [1, 2, 3]})), &|_| Val::Null, 0).map(|value| value.to_json())
+    Ok(program.evaluate(&Val::from(json!({"a": [1, 2, 3]})), &|_| Val::Null, 0)?.to_json())
 }
 
 fn comma(count: usize) -> String {
@@ -131,7 +131,7 @@ fn endless_updates_of_earlier_versions_are_stopped() {
             Names { variables: &[], interpreter: FIRST_EXACT - 1, rules: fleet_workflow::expr::ValueRules::Pasted },
         )
         .unwrap();
-        let error = program.evaluate(&Val::from(json!({"a": [1]})), &|_| Val::Null, 0).unwrap_err();
+        let error = program.evaluate(&Val::from(json!({"a": [1]})), &|_| Val::Null, 0).unwrap_err().to_string();
         assert!(error.contains("updates are nested"), "{text}: {error}");
     }
 }

@@ -13,7 +13,7 @@ fn evaluate(text: &str, input: &Value) -> Result<Value, String> {
         "input" => Val::from(json!({"petId": 7})),
         _ => Val::Null,
     };
-    program.evaluate(&Val::from(input), &variable, 1_700_000_000_500).map(|value| value.to_json())
+    Ok(program.evaluate(&Val::from(input), &variable, 1_700_000_000_500)?.to_json())
 }
 
 fn check(text: &str, input: Value, expected: Value) {
@@ -129,7 +129,7 @@ fn runtime_errors_describe_the_problem() {
         ("1 % 0", "cannot calculate 1 % 0"),
         ("\"x\" | test(\"(\")", "invalid regular expression"),
     ] {
-        let error = evaluate(text, &json!({"a": 1})).unwrap_err();
+        let error = evaluate(text, &json!({"a": 1})).unwrap_err().to_string();
         assert!(error.contains(expected), "{text}: {error}");
     }
 }
@@ -155,14 +155,14 @@ fn invalid_expressions_are_refused() {
         ("import \"a\" as a; .", "not jq"),
         ("whole_expression__", "there is no function"),
     ] {
-        let error = expr::check(text, &["input", "context"]).unwrap_err();
+        let error = expr::check(text, &["input", "context"]).unwrap_err().to_string();
         assert!(error.contains(expected), "{text}: {error}");
     }
 }
 
 #[test]
 fn only_braces_mark_expressions_in_strings() {
-    let scope = Scope { variable: &|_| Val::Null, secret: &|_| Err(String::new()), now_ms: 0 };
+    let scope = Scope { variable: &|_| Val::Null, secret: &|_| Err(String::new()), now_ms: 0, has_rounded: false };
     for (template, input, expected) in [
         (json!("${ .a }"), json!({"a": 1}), json!(1)),
         (json!("  ${ .a }\n"), json!({"a": 1}), json!(1)),
@@ -185,8 +185,8 @@ fn only_braces_mark_expressions_in_strings() {
 
 /// The text of a template for the input `{"a": 1}`, or the template itself if it is a shell command or script without
 /// expressions.
-fn filled(template: Result<Template, String>) -> String {
-    let scope = Scope { variable: &|_| Val::text("v"), secret: &|_| Err(String::new()), now_ms: 0 };
+fn filled(template: Result<Template, expr::ExpressionError>) -> String {
+    let scope = Scope { variable: &|_| Val::text("v"), secret: &|_| Err(String::new()), now_ms: 0, has_rounded: false };
     let result = template.expect("a valid template").evaluate(&Val::from(json!({"a": 1})), &scope);
     expr::template::to_text(&result.expect("a result"))
 }
@@ -225,12 +225,12 @@ fn space_after_the_brace_marks_an_expression_in_a_command() {
 
 #[test]
 fn jobs_of_older_versions_keep_their_functions() {
-    let result = |text: &str, interpreter: u32| {
+    let result = |text: &str, interpreter: u32| -> Result<Value, String> {
         let program = Program::compile(
             text,
             Names { variables: &[], interpreter, rules: fleet_workflow::expr::ValueRules::Pasted },
         )?;
-        program.evaluate(&Val::from(json!({"a": [1, 2, 3]})), &|_| Val::Null, 0).map(|value| value.to_json())
+        Ok(program.evaluate(&Val::from(json!({"a": [1, 2, 3]})), &|_| Val::Null, 0)?.to_json())
     };
     for (text, older, newer) in [
         (".b | has(\"x\")", Err("cannot check whether null has the key \"x\""), json!(false)),
@@ -256,10 +256,10 @@ fn errors_show_how_to_write_symbols_of_other_languages() {
         ("$.a.b", "write `.` instead of `$.`"),
         ("{ .a }", "write `${ }` with single braces"),
     ] {
-        let error = expr::check(text, &[]).unwrap_err();
+        let error = expr::check(text, &[]).unwrap_err().to_string();
         assert!(error.contains(expected), "{text}: {error}");
     }
-    assert!(!expr::check(".a == ", &[]).unwrap_err().contains("write"));
+    assert!(!expr::check(".a == ", &[]).unwrap_err().to_string().contains("write"));
 }
 
 #[test]

@@ -15,7 +15,7 @@ const CASES: &str = include_str!("jq/builtins.tsv");
 fn evaluate(program: &str, input: &Value) -> Result<Value, String> {
     begin_event();
     let program = Program::compile(&format!("[{program}]"), &[])?;
-    program.evaluate(&Val::from(input), &|_| Val::Null, 1_700_000_000_000).map(|value| value.to_json())
+    Ok(program.evaluate(&Val::from(input), &|_| Val::Null, 1_700_000_000_000)?.to_json())
 }
 
 /// Whether both values are equal. Functions such as `sin` may differ in the last digits.

@@ -19,7 +19,7 @@ fn outputs(program: &str, interpreter: u32) -> Result<Value, String> {
     )
     .expect(program);
     begin_event();
-    program.evaluate(&Val::Null, &|_| Val::Null, 0).map(|value| value.to_json())
+    Ok(program.evaluate(&Val::Null, &|_| Val::Null, 0)?.to_json())
 }
 
 #[test]

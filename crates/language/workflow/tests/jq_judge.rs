@@ -53,7 +53,7 @@ fn outputs_with(case: &Case, rules: ValueRules) -> Option<Result<Value, String>>
     let program = Program::compile(&format!("[{}\n]", case.program), Names { rules, ..Names::from(&[]) }).ok()?;
 
     begin_event();
-    Some(program.evaluate(&Val::from(input), &|_| Val::Null, 0).map(|outputs| outputs.to_json()))
+    Some(program.evaluate(&Val::from(input), &|_| Val::Null, 0).map(|outputs| outputs.to_json()).map_err(String::from))
 }
 
 fn fits(found: &Result<Value, String>, expected: &Value) -> bool {
@@ -100,6 +100,7 @@ fn judge(cases: &[Case], cases_per_process: usize) -> usize {
 
     let mut findings = Vec::new();
     let mut strict_values = 0;
+    let mut strict_extensions = 0;
     for (case, expected) in agreed {
         let finding = finding(case, &expected);
         if finding != Finding::Same {
@@ -108,16 +109,21 @@ fn judge(cases: &[Case], cases_per_process: usize) -> usize {
             println!("{finding:?}: {}\n  input {}\n  jq    {expected}\n  Fleet {found}", case.program, case.input);
         }
         findings.push(finding);
-        if let (Finding::Same, Some(Ok(strict))) = (finding, outputs_with(case, ValueRules::Strict)) {
-            assert!(is_same(&strict, &expected), "strictly, {} on {} gives {strict}", case.program, case.input);
+        let Some(Ok(strict)) = outputs_with(case, ValueRules::Strict) else { continue };
+        if is_same(&strict, &expected) {
             strict_values += 1;
+        } else {
+            assert_ne!(finding, Finding::Same, "strictly, {} on {} gives {strict}", case.program, case.input);
+            strict_extensions += 1;
         }
     }
 
     let mut counts = BTreeMap::new();
     findings.iter().for_each(|finding| *counts.entry(*finding).or_insert(0) += 1);
     println!("{} cases, jq agrees on {}: {counts:?}", cases.len(), findings.len());
-    println!("strict evaluation gives jq's value for {strict_values}, and an error for the others");
+    println!(
+        "strict evaluation gives jq's value for {strict_values}, another for {strict_extensions}, and else an error"
+    );
     assert!(strict_values > 0, "strict evaluation refuses everything");
     assert_eq!(counts.get(&Finding::Different), None, "results differ from jq without a report");
     counts.get(&Finding::Same).copied().unwrap_or(0)

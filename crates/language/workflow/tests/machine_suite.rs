@@ -22,6 +22,7 @@ mod journals;
 mod kept;
 mod large;
 mod lifecycle;
+mod lists;
 mod messages;
 mod page;
 mod parallel;

@@ -133,7 +133,9 @@ fn names_and_arguments_of_standard_tools_are_checked() {
         let found = warning(&format!("- a: {{{task}}}"));
         assert!(found.starts_with(&format!("/do/0/a/{expected}")), "{found}");
     }
-    assert_eq!(warnings("- a: {call: browser.open, with: {headless: '${ .hidden }', url: null}}"), [""; 0]);
+    assert_eq!(warnings("- a: {call: browser.open, with: {headless: '${ .hidden }', url: a}}"), [""; 0]);
+    assert!(warning("- a: {call: browser.open, with: {url: null}}").contains("refuses null as `url`"));
+    assert_eq!(warnings("- a: {call: browser.click, with: {text: a, index: null}}"), [""; 0]);
     let own = "metadata: {fleet: {tools: {browser: {stdio: {command: mine}}}}}";
     let file = format!(
         "document: {{dsl: 1.0.3, namespace: n, name: w, version: 1.0.0, {own}}}\ndo: [{{a: {{call: browser.fly}}}}]"

@@ -165,7 +165,7 @@ fn invalid_calls_and_documents_are_refused() {
         ("openapi: 3.0.0\npaths: {/a: {$ref: '#/paths/~1a'}}", "circle"),
         ("swagger: '2.0'\nschemes: [ws]\npaths: {/a: {get: {operationId: x}}}", "speaks ws"),
     ] {
-        let error = describe(document.as_bytes(), AT, "x", INTERPRETER_VERSION).unwrap_err();
+        let error = describe(document.as_bytes(), AT, "x", INTERPRETER_VERSION).unwrap_err().to_string();
         assert!(error.contains(word), "{document}: {error}");
     }
     let yaml = describe(b"openapi: 3.0.0\npaths: {/a: {get: {operationId: x}}}", AT, "x", INTERPRETER_VERSION).unwrap();
@@ -345,7 +345,7 @@ fn older_jobs_keep_their_requests() {
     assert_eq!(request.body, Some(json!("order=7")));
     assert_eq!(request.headers[0], ("Accept".to_owned(), "application/json".to_owned()));
     for (id, why) in [("label", "the style `label`"), ("upload", "a body of multipart/form-data cannot be sent")] {
-        let error = describe(id).unwrap_err();
+        let error = describe(id).unwrap_err().to_string();
         assert!(error.contains(why), "{error}");
     }
 }

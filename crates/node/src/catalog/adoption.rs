@@ -8,7 +8,7 @@
 //! from the workflow at each site that receives it first.
 
 use fleet_core::Error;
-use fleet_store::record::{CatalogContent, CatalogKey};
+use fleet_store::{CatalogContent, CatalogKey};
 
 use super::{Catalog, signatures};
 

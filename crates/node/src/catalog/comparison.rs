@@ -1,7 +1,7 @@
 //! Compares this replica with another one, step by step. The caller transports requests and responses.
 
 use fleet_core::{Error, ErrorKind};
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 
 use super::exchange::{SyncRun, compare};
 use super::handle::Catalog;

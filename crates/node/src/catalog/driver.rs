@@ -6,9 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, NodeId};
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 use futures_util::future::BoxFuture;
-use futures_util::stream::{self, StreamExt};
+use futures_util::stream;
+use futures_util::stream::StreamExt;
 use metrics::counter;
 use tokio::time::Instant;
 

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use fleet_core::{Error, ErrorKind};
-use fleet_store::record::{CatalogEntry, CatalogKey, Payload};
+use fleet_store::{CatalogEntry, CatalogKey, Payload};
 
 use super::message::{Answer, Exchange, Request, pack, pack_sums, unpack, unpack_sums};
 use super::replica::{EntryId, EntrySummary, Merge, Replica};

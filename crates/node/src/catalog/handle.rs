@@ -10,10 +10,8 @@ use std::sync::Arc;
 
 use fleet_core::cache::Cache;
 use fleet_core::limits::{CACHED_DEFINITIONS_BYTES_MAX, CATALOG_CLOCK_AHEAD_MAX};
-use fleet_core::version;
-use fleet_core::{Clock, Digest, Error, ErrorKind, NodeId, SiteName, Timestamp};
-use fleet_store::CatalogChange;
-use fleet_store::record::{CatalogContent, CatalogEntry, CatalogKey, Payload, SignedBy, WorkflowName};
+use fleet_core::{Clock, Digest, Error, ErrorKind, NodeId, SiteName, Timestamp, WorkflowName, version};
+use fleet_store::{CatalogChange, CatalogContent, CatalogEntry, CatalogKey, Payload, SignedBy};
 use metrics::{counter, gauge};
 use parking_lot::{RwLock, RwLockReadGuard};
 use tokio::sync::{Mutex, Semaphore, watch};
@@ -22,9 +20,9 @@ use super::exchange::{DeferredRows, answer_compare, answer_exchange};
 use super::held_back::{HeldChange, HeldChanges};
 use super::message::{Answer, Request, decode, encode};
 use super::replica::{Admission, Claim, EntryId, EntrySummary, Kind, Merge, Replica};
-use super::row::{self, FILES_BYTES_MAX, Row, SignatureVerifier};
-use super::signatures;
+use super::row::{FILES_BYTES_MAX, Row, SignatureVerifier};
 use super::trust::CatalogTrust;
+use super::{row, signatures};
 use crate::decisions::site_rules::SiteSet;
 use crate::ports::CatalogRows;
 
@@ -585,6 +583,14 @@ pub fn latest(versions: &[WorkflowRow]) -> Option<&WorkflowRow> {
     let has_trusted = versions.iter().any(|row| row.is_trusted);
     let mut candidates = versions.iter().filter(|row| row.is_trusted || !has_trusted);
     candidates.clone().find(|row| version::is_release(&row.name.version)).or_else(|| candidates.next())
+}
+
+/// The versions of the workflow `name` among `rows`, which are in the [`order`] of the catalog.
+pub fn versions<'a>(rows: &'a [WorkflowRow], name: &WorkflowName) -> &'a [WorkflowRow] {
+    let wanted = (&name.namespace, &name.name);
+    let start = rows.partition_point(|row| (&row.name.namespace, &row.name.name) < wanted);
+    let end = rows.partition_point(|row| (&row.name.namespace, &row.name.name) <= wanted);
+    rows.get(start..end).unwrap_or_default()
 }
 
 /// Orders workflows by namespace and name, the highest version first.

@@ -3,11 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use fleet_core::{ErrorKind, NodeId, SiteName, SystemClock};
-use fleet_store::record::{
-    CatalogContent, CatalogEntry, CatalogKey, CatalogStamp, CatalogTime, Payload, SignedBy, WorkflowName,
+use fleet_core::{ErrorKind, NodeId, SiteName, SystemClock, WorkflowName};
+use fleet_store::{
+    CatalogContent, CatalogEntry, CatalogKey, CatalogStamp, CatalogTime, MemoryDisk, Payload, SignedBy, Store,
 };
-use fleet_store::{MemoryDisk, Store};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tokio::sync::watch;

@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use fleet_core::Timestamp;
-use fleet_store::record::{CatalogKey, CatalogStamp, WorkflowName};
+use fleet_core::{Timestamp, WorkflowName};
+use fleet_store::{CatalogKey, CatalogStamp};
 
 use super::replica::{Replica, is_ahead};
 
@@ -60,7 +60,7 @@ impl HeldChanges {
 #[cfg(test)]
 mod tests {
     use fleet_core::NodeId;
-    use fleet_store::record::CatalogTime;
+    use fleet_store::CatalogTime;
 
     use super::*;
 

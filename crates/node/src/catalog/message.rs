@@ -2,7 +2,7 @@
 
 use fleet_core::Error;
 use fleet_core::encoding::Format;
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 

@@ -16,9 +16,8 @@ use fleet_core::limits::{
     CATALOG_BYTES_MAX, CATALOG_CLOCK_AHEAD_MAX, CATALOG_DELETION_RETENTION, CATALOG_DELETIONS_MAX, CATALOG_ENTRIES_MAX,
     CATALOG_ENTRY_BYTES_MAX,
 };
-use fleet_core::{Digest, Error, NodeId, SiteName, Timestamp};
-use fleet_store::CatalogChange;
-use fleet_store::record::{CatalogContent, CatalogEntry, CatalogKey, CatalogStamp, CatalogTime, WorkflowName};
+use fleet_core::{Digest, Error, NodeId, SiteName, Timestamp, WorkflowName};
+use fleet_store::{CatalogChange, CatalogContent, CatalogEntry, CatalogKey, CatalogStamp, CatalogTime};
 
 pub(super) use self::admission::{Admission, Claim};
 use super::held_back::HeldChange;

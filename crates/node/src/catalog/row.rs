@@ -3,7 +3,7 @@
 use fleet_core::limits::{CATALOG_ENTRY_BYTES_MAX, WORKFLOW_FILE_BYTES_MAX};
 use fleet_core::{Digest, Error, ErrorKind};
 use fleet_store::codec::encode;
-use fleet_store::record::{CatalogContent, CatalogEntry, CatalogKey, Payload, SignedBy};
+use fleet_store::{CatalogContent, CatalogEntry, CatalogKey, Payload, SignedBy};
 use miniz_oxide::deflate::compress_to_vec;
 use miniz_oxide::inflate::decompress_to_vec_with_limit;
 

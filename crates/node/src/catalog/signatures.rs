@@ -7,7 +7,7 @@
 //! a scope has deployed has [`OF_TEAM`] there. Before both, a release after 0.5.0 writes [`RECENT`].
 
 use fleet_core::{Digest, Error, ErrorKind, SiteName};
-use fleet_store::record::{CatalogContent, CatalogKey, Payload};
+use fleet_store::{CatalogContent, CatalogKey, Payload};
 use serde::{Deserialize, Serialize};
 
 /// The last bytes of a signed file. No text contains them, and the last one is the version of the form.

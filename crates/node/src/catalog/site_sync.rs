@@ -12,7 +12,7 @@ use std::time::Duration;
 use fleet_core::limits::CATALOG_FRAME_BYTES;
 use fleet_core::timing::doubled;
 use fleet_core::{Error, ErrorKind, SiteName};
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use metrics::counter;

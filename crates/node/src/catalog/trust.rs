@@ -6,12 +6,13 @@
 
 use std::sync::Arc;
 
-use fleet_core::{Digest, Error, SiteName};
-use fleet_store::record::{CatalogContent, CatalogKey, Payload, WorkflowName};
+use fleet_core::{Digest, Error, SiteName, WorkflowName};
+use fleet_store::{CatalogContent, CatalogKey, Payload};
 
 use super::replica::Claim;
-use super::row::{self, Row};
-use super::signatures::{self, Signature};
+use super::row::Row;
+use super::signatures::Signature;
+use super::{row, signatures};
 use crate::decisions::site_rules::SiteRules;
 
 /// Makes and verifies the signatures of deployments.

@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use fleet_core::{Digest, Error, SiteName, SystemClock};
-use fleet_store::Store;
-use fleet_store::record::{Payload, WorkflowName};
+use fleet_core::{Digest, Error, SiteName, SystemClock, WorkflowName};
+use fleet_store::{Payload, Store};
 use futures_util::FutureExt;
 
 use super::driver::sync;

@@ -4,8 +4,8 @@
 //! and its site goes on. If other data has taken the space, it waits. The first half of the reserve lets small jobs finish. In the second half, jobs wait, and the rest is
 //! left for the commands that free space.
 
-use fleet_replication::command::{Next, Records};
-use fleet_store::record::{Job, JobState};
+use fleet_model::jobs::command::{Next, Records};
+use fleet_model::jobs::record::{Job, JobState};
 
 /// A journal up to this size is not the reason for a full disk, so its job never fails for space.
 const SMALL_JOURNAL_BYTES: u64 = 16 * 1024 * 1024;
@@ -97,7 +97,8 @@ fn added_bytes(job: &Job, records: &Records) -> u64 {
 #[cfg(test)]
 mod tests {
     use fleet_core::{Digest, Fence, JobId, NodeId, SessionId, Timestamp};
-    use fleet_store::record::{Assignment, Content, JournalMark, JournalRecord};
+    use fleet_model::jobs::record::{Assignment, JournalMark, JournalRecord};
+    use fleet_store::Content;
 
     use super::*;
 

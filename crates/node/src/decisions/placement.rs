@@ -11,14 +11,13 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use std::fmt;
 use std::sync::Arc;
 
-use serde::Serialize;
-
 use fleet_core::{JobId, NodeId, SessionId, Timestamp};
-use fleet_store::record::EXTERNAL_TAG;
+use fleet_model::jobs::record::EXTERNAL_TAG;
 use fleet_workflow::dsl::call::state::STATE;
 use fleet_workflow::dsl::tools::STANDARD_SERVERS;
 use fleet_workflow::platform::{Interpreter, Platform, SH_WORD, WINDOWS_SHELL_WORD, is_free_of_sh};
 use fleet_workflow::{ANY_HOST_WORD, FILE_WORD, GRAPH_WORD, SECRET_WORD, hosts};
+use serde::Serialize;
 
 use crate::decisions::queue::{ClassKey, Queue, QueuedJob};
 use crate::decisions::quotas::{Quotas, StartRule};

@@ -3,11 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use fleet_core::NodeId;
+use fleet_model::queues::record::{DEFAULT_QUEUE, QueueRules, Rate};
 use proptest::prelude::{Strategy, prop};
 use proptest::{prop_assert, prop_assert_eq, proptest};
-
-use fleet_core::NodeId;
-use fleet_store::record::{DEFAULT_QUEUE, QueueRules, Rate};
 
 use super::*;
 
@@ -55,7 +54,7 @@ fn place(queue: &mut Queue, robots: &[RobotView], limit: usize) -> Vec<PlannedAs
 
 fn quotas(queue: &str, rules: QueueRules) -> Quotas {
     let mut quotas = Quotas::default();
-    quotas.set_rules(vec![(queue.to_owned(), fleet_store::record::Queue { rules, ..Default::default() })]);
+    quotas.set_rules(vec![(queue.to_owned(), fleet_model::queues::record::Queue { rules, ..Default::default() })]);
     quotas
 }
 

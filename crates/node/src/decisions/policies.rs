@@ -8,9 +8,9 @@ use std::fmt;
 use std::sync::Arc;
 
 use fleet_core::{JobId, Timestamp};
+use fleet_model::accounts::record::policy::{applying, is_needed};
+use fleet_model::accounts::record::{Policy, PolicyKey, Share};
 use fleet_schedule::Calendar;
-use fleet_store::record::policy::{applying, is_needed};
-use fleet_store::record::{Policy, PolicyKey, Share};
 use serde::Serialize;
 
 use crate::decisions::placement::Needs;

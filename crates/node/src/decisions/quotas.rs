@@ -13,11 +13,11 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde::Serialize;
-
 use fleet_core::limits::PRIORITY_MAX;
 use fleet_core::{JobId, Timestamp};
-use fleet_store::record::{Pause, Queue, Rate};
+use fleet_model::maintenance::record::Pause;
+use fleet_model::queues::record::{Queue, Rate};
+use serde::Serialize;
 
 use crate::decisions::policies::{Delay, Policies, UsedSlots};
 use crate::decisions::queue::{ClassKey, QueuedJob};

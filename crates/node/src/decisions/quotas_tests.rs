@@ -1,10 +1,9 @@
 //! Table tests of the rules about starts, and random runs of the placement against a simple model of a queue.
 
+use fleet_core::{NodeId, SessionId};
+use fleet_model::queues::record::QueueRules;
 use proptest::prelude::{any, prop};
 use proptest::{prop_assert, proptest};
-
-use fleet_core::{NodeId, SessionId};
-use fleet_store::record::QueueRules;
 
 use super::*;
 use crate::decisions::placement::{Needs, RobotView, UnplacedReason, placement};

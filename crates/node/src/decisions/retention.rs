@@ -6,11 +6,15 @@
 use std::time::Duration;
 
 use fleet_core::{JobId, Timestamp};
-use fleet_replication::command::Action;
-use fleet_store::record::{JobState, Site, Timeline};
-use fleet_store::state::queue::{self, Place};
-use fleet_store::state::retention::{ENDED_LOOKED_AT_MAX, Expiry, open_dead_letters};
-use fleet_store::state::{batches, jobs, members, moves, time};
+use fleet_model::command::Action;
+use fleet_model::jobs::queue;
+use fleet_model::jobs::queue::Place;
+use fleet_model::jobs::record::JobState;
+use fleet_model::jobs::retention::{ENDED_LOOKED_AT_MAX, Expiry, open_dead_letters};
+use fleet_model::queues::batches;
+use fleet_model::site::record::Site;
+use fleet_model::time::record::Timeline;
+use fleet_model::{jobs, members, moves, time};
 use fleet_store::{Error, StateRead};
 
 /// Most tokens checked.
@@ -156,10 +160,13 @@ fn surplus_before(mut times: Vec<Timestamp>, surplus: u64, latest: Timestamp) ->
 #[cfg(test)]
 mod tests {
     use fleet_core::{FleetId, GroupId, NodeId, SiteName};
-    use fleet_replication::command::{Command, Submission};
-    use fleet_replication::fsm::{self, EntryPosition};
-    use fleet_store::Store;
-    use fleet_store::record::{CommandId, Content, Founding, StopCause};
+    use fleet_model::command::Command;
+    use fleet_model::fsm;
+    use fleet_model::fsm::EntryPosition;
+    use fleet_model::jobs::command::Submission;
+    use fleet_model::jobs::record::{CommandId, StopCause};
+    use fleet_model::site::record::Founding;
+    use fleet_store::{Content, Store};
 
     use super::*;
     use crate::test_spec::job_spec;

@@ -7,9 +7,11 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use fleet_core::{SessionId, SiteName};
+use fleet_model::jobs::record::JobSpec;
+use fleet_model::members;
+use fleet_model::members::record::NodeStanding;
+use fleet_model::moves::record::PeerSite;
 use fleet_store::StateReader;
-use fleet_store::record::{JobSpec, NodeStanding, PeerSite};
-use fleet_store::state::members;
 use fleet_workflow::dsl::call::state::STATE;
 use fleet_workflow::machine::INTERPRETER_VERSION;
 use fleet_workflow::platform::{PLATFORM_WORD, is_dispensable};

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use fleet_core::limits::SCHEDULED_JOBS_MAX;
 use fleet_core::{Error, ErrorKind, Timestamp};
+use fleet_model::schedules::record::{CatchUp, Overlap, Schedule, SchedulePlan, StartedTicks, Timing};
 use fleet_schedule::Recurrence;
-use fleet_store::record::{CatchUp, Overlap, Schedule, SchedulePlan, StartedTicks, Timing};
 use fleet_workflow::consumption::Consumption;
 
 /// How late a tick may be before it counts as missed.
@@ -215,7 +215,10 @@ fn within_limits(recurrence: Recurrence, plan: &SchedulePlan) -> Result<Recurren
 
 #[cfg(test)]
 mod tests {
-    use fleet_store::record::{Content, DEFAULT_QUEUE, EventPlace, OccurrenceCounts};
+    use fleet_model::events::record::EventPlace;
+    use fleet_model::queues::record::DEFAULT_QUEUE;
+    use fleet_model::schedules::record::OccurrenceCounts;
+    use fleet_store::Content;
 
     use super::*;
     use crate::test_spec::job_spec;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use fleet_core::SiteName;
-use fleet_store::record::{Author, Authorship, JobPrincipal};
+use fleet_core::{InvalidSiteName, SiteName};
+use fleet_model::jobs::record::{Author, Authorship, JobPrincipal};
 
 /// Some or all sites.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -20,7 +20,7 @@ impl SiteSet {
     ///
     /// # Errors
     /// The problem of a malformed name.
-    pub fn parse(names: &[String]) -> Result<Self, String> {
+    pub fn parse(names: &[String]) -> Result<Self, InvalidSiteName> {
         match names {
             [only] if only == "*" => Ok(Self::All),
             _ => names.iter().map(|name| name.parse()).collect::<Result<_, _>>().map(Self::Only),

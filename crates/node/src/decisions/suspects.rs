@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use fleet_core::{JobId, NodeId, Timestamp};
-use fleet_store::record::{Job, Losses};
+use fleet_model::jobs::record::{Job, Losses};
 
 use super::placement::{PlannedAssignment, RobotView, placement};
 use super::queue::{ClassKey, Queue, QueuedJob};

@@ -1,7 +1,8 @@
 //! The room that journal records take in a log entry and in a message to the leader. Pure.
 
 use fleet_core::limits::{ENTRY_BYTES_MAX, GRPC_MESSAGE_BYTES_MAX, INLINE_BYTES_MAX};
-use fleet_store::record::{Content, JournalMark, JournalRecord};
+use fleet_model::jobs::record::{JournalMark, JournalRecord};
+use fleet_store::Content;
 
 /// Most bytes of a batch stored inline in a log entry: half an entry, so that the output and the frame also fit.
 const BATCH_INLINE_BYTES_MAX: u64 = ENTRY_BYTES_MAX as u64 / 2;

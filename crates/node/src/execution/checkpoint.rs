@@ -9,7 +9,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use fleet_core::Timestamp;
 use fleet_core::limits::EFFECT_RESULT_BYTES_MAX;
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 use fleet_workflow::machine::command::EffectPath;
 use fleet_workflow::machine::event::Event;
 use serde::{Deserialize, Serialize};

@@ -10,10 +10,12 @@ use std::time::Duration;
 
 use fleet_core::limits::{CHILD_DEPTH_MAX, OUTPUT_BYTES_MAX, QUEUE_JOBS_MAX};
 use fleet_core::{Error, ErrorKind, JobId, Timestamp};
-use fleet_store::StateReader;
-use fleet_store::record::{ApprovalRequest, ChildJob, Content, Ending, EscalationLevel, JobState};
-use fleet_store::state::children::{self, ChildState};
-use fleet_store::state::{approvals, chains, jobs, trees};
+use fleet_model::approvals::record::{ApprovalRequest, EscalationLevel};
+use fleet_model::jobs::children::ChildState;
+use fleet_model::jobs::record::{ChildJob, Ending, JobState};
+use fleet_model::jobs::{chains, children, trees};
+use fleet_model::{approvals, jobs};
+use fleet_store::{Content, StateReader};
 use fleet_workflow::machine::command::EffectPath;
 use fleet_workflow::machine::effect::WorkflowRequest;
 use fleet_workflow::machine::effect::approval::ApprovalQuestion;

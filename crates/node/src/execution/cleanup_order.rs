@@ -1,9 +1,10 @@
 //! A job without a cleanup ends at once when it is stopped. Whatever waits for its end would overtake the cleanup of its child, so
 //! such a job cannot start an awaited child that has one.
 
-use fleet_core::JobId;
-use fleet_store::record::{Overlap, WorkflowName};
-use fleet_store::state::{chains, children, jobs, queues, schedules};
+use fleet_core::{JobId, WorkflowName};
+use fleet_model::jobs::{chains, children};
+use fleet_model::schedules::record::Overlap;
+use fleet_model::{jobs, queues, schedules};
 use fleet_store::{Error, StateReader};
 use fleet_workflow::machine::event::ErrorObject;
 

@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_core::{NodeId, Timestamp};
-use fleet_store::record::JournalMark;
-use fleet_store::record::chain::is_of_requests;
+use fleet_model::jobs::record::JournalMark;
+use fleet_model::jobs::record::chain::is_of_requests;
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::command::{Command, EffectPath};
 use fleet_workflow::machine::effect::code::ORDERED_LISTENERS_MAX;

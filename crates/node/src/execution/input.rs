@@ -6,12 +6,13 @@ use std::time::Duration;
 use fleet_core::limits::EVENT_RETENTION;
 use fleet_core::{NodeId, Timestamp};
 use fleet_journal::event::is_retried;
+use fleet_model::jobs::record::JournalRecord;
 use fleet_semantics::Semantics;
-use fleet_store::record::{JournalRecord, Payload};
-use fleet_workflow::machine::Listener;
+use fleet_store::Payload;
 use fleet_workflow::machine::command::{Command, EffectPath};
 use fleet_workflow::machine::event::{ErrorObject, Event};
-use fleet_workflow::machine::retrying::{self, Effective, RetryFrom};
+use fleet_workflow::machine::retrying::{Effective, RetryFrom};
+use fleet_workflow::machine::{Listener, retrying};
 
 use super::checkpoint::Checkpoint;
 use super::interpreter_pool::StepProgress;
@@ -50,10 +51,10 @@ pub fn replay(
     job: &AssignedJob,
     node: NodeId,
     now: Timestamp,
-    has_audience: bool,
+    wants_task_events: bool,
     progress: &StepProgress,
 ) -> Result<(Box<dyn JobMachine>, ExecutionState), Error> {
-    let mut replay = Replay::begin(interpreter, job, node, now, has_audience)?;
+    let mut replay = Replay::begin(interpreter, job, node, now, wants_task_events)?;
     let mut positions: Vec<u32> = (0..job.journal_len()).collect();
     if job.journal.iter().any(|record| is_retried(record.as_slice())) {
         // The replay reports a record that cannot be read.
@@ -81,7 +82,7 @@ pub(super) struct Replay {
     now: Timestamp,
     /// Whether task events are wanted. Then the machine also records those of the last record, because its writer may have
     /// stopped before publishing them.
-    has_audience: bool,
+    wants_task_events: bool,
     scheduled_at: Option<Timestamp>,
     restored_at: u32,
     is_new_attempt: bool,
@@ -94,7 +95,7 @@ impl Replay {
         job: &AssignedJob,
         node: NodeId,
         now: Timestamp,
-        has_audience: bool,
+        wants_task_events: bool,
     ) -> Result<Self, Error> {
         let mut state = ExecutionState::new(node, job.held_job.job, job.held_job.fence, job.journal_len());
         let rules = fleet_core::JobRules { interpreter: job.interpreter, is_earlier: job.is_earlier };
@@ -109,7 +110,7 @@ impl Replay {
             state,
             node,
             now,
-            has_audience,
+            wants_task_events,
             scheduled_at,
             restored_at: 0,
             is_new_attempt: true,
@@ -169,7 +170,7 @@ impl Replay {
         };
         if position + 1 == self.state.committed_len() {
             let age = self.now.saturating_since(Timestamp(event.at_ms()));
-            machine.watch_tasks(self.has_audience && age < REPUBLISH_WITHIN);
+            machine.watch_tasks(self.wants_task_events && age < REPUBLISH_WITHIN);
         }
         self.state.pace.add(record.as_slice().len() as u64);
         self.state.replayed(&event);
@@ -185,7 +186,7 @@ impl Replay {
     pub(super) fn finish(self, progress: &StepProgress) -> Result<(Box<dyn JobMachine>, ExecutionState), Error> {
         let Self { machine, mut state, node, now, .. } = self;
         let Some(mut machine) = machine else { return Ok((Box::new(InertMachine), state)) };
-        machine.watch_tasks(self.has_audience);
+        machine.watch_tasks(self.wants_task_events);
         state.set_listeners(machine.listeners());
         let follows_failure = self.is_new_attempt && !state.is_new();
         let lost = state.lost_effects();

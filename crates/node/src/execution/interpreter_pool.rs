@@ -301,7 +301,7 @@ mod tests {
         };
         assert_eq!(interpreter_pool.run(endless).await, PoolResult::Overran);
         let error = tokio::time::timeout(LONG, error).await.unwrap().unwrap();
-        assert_eq!(error.as_deref(), Some("the expression was interrupted"));
+        assert_eq!(error.unwrap().to_string(), "the expression was interrupted");
     }
 
     #[tokio::test]

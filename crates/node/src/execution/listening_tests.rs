@@ -3,14 +3,14 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use fleet_core::{BootInstant, Digest, Error, Fence, GroupId, JobId, SessionId, SystemClock};
+use fleet_model::command::{Action, Outcome};
+use fleet_model::events::record::{EventLog, EventPlace, KeptEvent, Milestone};
+use fleet_model::events::tables::{EVENT_LOG, EVENTS};
+use fleet_model::jobs::children::ChildState;
+use fleet_model::jobs::record::chain::{BEFORE_REQUESTS, ChainLink, RequestReceipt, SentRequest};
+use fleet_model::jobs::record::{Assignment, CommandId, Job};
+use fleet_model::jobs::tables::{CHAIN_LINKS, CHILDREN, JOBS, LAST_REQUEST, OPEN_REQUESTS, REQUEST_RECEIPTS};
 use fleet_replication::AppliedEntry;
-use fleet_replication::command::{Action, Outcome};
-use fleet_store::record::chain::{BEFORE_REQUESTS, ChainLink, RequestReceipt, SentRequest};
-use fleet_store::record::{Assignment, CommandId, EventLog, EventPlace, Job, KeptEvent, Milestone};
-use fleet_store::state::children::ChildState;
-use fleet_store::state::tables::{
-    CHAIN_LINKS, CHILDREN, EVENT_LOG, EVENTS, JOBS, LAST_REQUEST, OPEN_REQUESTS, REQUEST_RECEIPTS,
-};
 use fleet_store::{StateReader, Store};
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::Listener;
@@ -19,7 +19,8 @@ use fleet_workflow::machine::effect::Effect as WorkflowEffect;
 use tokio::sync::broadcast;
 
 use super::*;
-use crate::execution::delivery::{self, Reading};
+use crate::execution::delivery;
+use crate::execution::delivery::Reading;
 use crate::ports::{EffectContext, EffectReport, Group, LeaderStatus};
 use crate::watch::Watchers;
 

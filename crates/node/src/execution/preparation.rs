@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, JobId};
-use fleet_store::record::JobSpec;
+use fleet_model::jobs::record::JobSpec;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 

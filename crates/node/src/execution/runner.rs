@@ -12,24 +12,25 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_core::{BootInstant, Clock, NodeId, Timestamp};
+use fleet_effect_api::{Share, Stopper};
+use fleet_model::jobs::command::{Next, Records, Succession};
+use fleet_model::jobs::record::StopCause;
+use fleet_replication::Attention;
 use fleet_semantics::Semantics;
+use fleet_store::{Content, Payload};
+use fleet_workflow::machine::command::EffectPath;
+use fleet_workflow::machine::event::{ErrorObject, Event};
 use futures_util::future::BoxFuture;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use tokio::sync::{mpsc, oneshot, watch};
-
-use fleet_core::{BootInstant, Clock, NodeId, Timestamp};
-use fleet_effect_api::{Share, Stopper};
-use fleet_replication::Attention;
-use fleet_replication::command::{Next, Records, Succession};
-use fleet_store::record::{Content, Payload, StopCause};
-use fleet_workflow::machine::command::EffectPath;
-use fleet_workflow::machine::event::{ErrorObject, Event};
 
 use self::controls::Controls;
 use self::effects::Effect;
 use self::folder::OpenFolder;
 use super::checkpoint::Checkpoint;
-use super::input::{self, AppliedEvent, InertMachine};
+use super::input;
+use super::input::{AppliedEvent, InertMachine};
 use super::interpreter_pool::{InterpreterPool, PoolResult, StepProgress};
 use super::preparation::hold_spec;
 use super::site_events::SiteEvents;
@@ -220,18 +221,20 @@ impl Execution<'_> {
         let node = self.deps.node;
         let now = self.deps.clock.now();
         let source = self.deps.task_events.source();
-        let has_audience = source.is_some();
+        let wants_task_events = source.is_some();
 
         // A long journal does not come with the assignment, but from the state.
         let begun = if job.stored_len.is_some() {
             let is_aborted = || self.controls.receiver.is_closed();
-            let stored = StoredReplay { deps: self.deps, job: Arc::new(job), has_audience, is_aborted: &is_aborted };
+            let stored =
+                StoredReplay { deps: self.deps, job: Arc::new(job), wants_task_events, is_aborted: &is_aborted };
             let replayed = Box::pin(stored.run()).await.map_err(ExitReason::Ended)?;
             let Some(replay) = self.handle_result(replayed)? else { return Ok(()) };
             self.interpret(move |progress| replay.finish(progress)).await?
         } else {
-            let replay =
-                move |progress: &StepProgress| input::replay(&*interpreter, &job, node, now, has_audience, progress);
+            let replay = move |progress: &StepProgress| {
+                input::replay(&*interpreter, &job, node, now, wants_task_events, progress)
+            };
             self.interpret(replay).await?
         };
         let Some((mut machine, state)) = begun else { return Ok(()) };

@@ -320,7 +320,7 @@ impl OwnJournal for SlowJournal {
         _: HeldJob,
         _: Duration,
         _: u32,
-        _: Vec<fleet_store::record::JournalRecord>,
+        _: Vec<fleet_model::jobs::record::JournalRecord>,
     ) -> BoxFuture<'static, Result<(), fleet_core::Error>> {
         let (control, is_written) = (self.control.clone(), Arc::clone(&self.is_written));
         Box::pin(async move {
@@ -341,7 +341,7 @@ impl OwnJournal for SlowJournal {
         &self,
         _: HeldJob,
         from: u32,
-    ) -> BoxFuture<'static, Result<(u32, Vec<fleet_store::record::JournalRecord>), fleet_core::Error>> {
+    ) -> BoxFuture<'static, Result<(u32, Vec<fleet_model::jobs::record::JournalRecord>), fleet_core::Error>> {
         Box::pin(async move { Ok((from, Vec::new())) })
     }
 

@@ -8,11 +8,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fleet_core::{Error, ErrorKind, JobId, Timestamp};
+use fleet_journal::lifecycle::TaskMilestone;
+use fleet_model::events::reach::Reach;
+use fleet_model::events::record::{Envelope, EventOrigin, KeptEvent, Milestone};
+use fleet_model::jobs::chains;
+use fleet_model::jobs::record::{Job, JobSpec};
+use fleet_model::{events, jobs};
 use fleet_replication::Attention;
-use fleet_store::StateReader;
-use fleet_store::record::{Content, Envelope, EventOrigin, Job, JobSpec, KeptEvent, Milestone, TaskMilestone};
-use fleet_store::state::reach::Reach;
-use fleet_store::state::{chains, events, jobs};
+use fleet_store::{Content, StateReader};
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::Listener;
 use serde::de::DeserializeOwned;

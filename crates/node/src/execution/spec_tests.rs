@@ -3,10 +3,10 @@
 use std::sync::atomic::AtomicUsize;
 
 use fleet_core::ErrorKind;
+use fleet_model::command::{Action, Outcome};
+use fleet_model::jobs::record::{CommandId, JobSpec};
 use fleet_replication::AppliedEntry;
-use fleet_replication::command::{Action, Outcome};
 use fleet_store::StateReader;
-use fleet_store::record::{CommandId, JobSpec};
 use tokio::sync::broadcast;
 
 use super::*;

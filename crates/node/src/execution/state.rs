@@ -17,17 +17,17 @@ mod timers;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use serde::Serialize;
-
 use fleet_core::limits::OUTPUT_BYTES_MAX;
 use fleet_core::{Fence, JobId, NodeId, Timestamp};
-use fleet_replication::command::{Next, Records};
-use fleet_store::record::{Content, JournalMark, JournalRecord, Payload, StopCause};
+use fleet_model::jobs::command::{Next, Records};
+use fleet_model::jobs::record::{JournalMark, JournalRecord, StopCause};
+use fleet_store::{Content, Payload};
 use fleet_workflow::machine::command::{Command, EffectPath};
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::{ErrorObject, Event, LIMIT_PATH, Notice};
 use fleet_workflow::machine::retrying::{RetryFrom, earlier_runs_of, ends_with};
 use fleet_workflow::machine::{Listener, is_turn};
+use serde::Serialize;
 
 use self::cancellation::PendingStops;
 use self::effects::WaitingEffect;

@@ -2,8 +2,9 @@
 
 use fleet_core::Digest;
 use fleet_core::limits::OWN_JOURNAL_BYTES_MAX;
-use fleet_store::record::{Awaited, ChildJob, EventPlace};
-use fleet_store::state::events::EVERY_TYPE;
+use fleet_model::events::EVERY_TYPE;
+use fleet_model::events::record::{Awaited, EventPlace};
+use fleet_model::jobs::record::ChildJob;
 use fleet_workflow::machine::command::OnLost;
 use fleet_workflow::machine::effect::{HttpOutput, HttpRequest};
 use fleet_workflow::machine::event::Outcome;

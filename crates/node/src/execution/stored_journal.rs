@@ -7,12 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_core::{Error, ErrorKind, JobId, NodeId};
 use fleet_journal::event::is_retried;
+use fleet_model::jobs;
+use fleet_model::jobs::record::{JournalMark, JournalRecord};
 use fleet_replication::WholeState;
-use fleet_store::record::{Content, JournalMark, JournalRecord, Payload};
-use fleet_store::state::jobs;
+use fleet_store::{Content, Payload};
 use fleet_workflow::machine::command::EffectPath;
 use fleet_workflow::machine::event::Event;
-use fleet_workflow::machine::retrying::{self, Effective};
+use fleet_workflow::machine::retrying;
+use fleet_workflow::machine::retrying::Effective;
 use futures_util::future::BoxFuture;
 
 use super::checkpoint::Checkpoint;

@@ -31,7 +31,7 @@ impl From<Error> for Halt {
 pub(super) struct StoredReplay<'a> {
     pub(super) deps: &'a ExecutionDeps,
     pub(super) job: Arc<AssignedJob>,
-    pub(super) has_audience: bool,
+    pub(super) wants_task_events: bool,
     pub(super) is_aborted: &'a (dyn Fn() -> bool + Send + Sync),
 }
 
@@ -100,12 +100,12 @@ impl StoredReplay<'_> {
 
         let interpreter = Arc::clone(&self.deps.interpreter);
         let job = Arc::clone(&self.job);
-        let has_audience = self.has_audience;
+        let wants_task_events = self.wants_task_events;
         let node = self.deps.node;
         let now = self.deps.clock.now();
 
         let begin = move |_: &StepProgress| {
-            let mut replay = Replay::begin(&*interpreter, &job, node, now, has_audience)?;
+            let mut replay = Replay::begin(&*interpreter, &job, node, now, wants_task_events)?;
             if let Some((position, checkpoint)) = checkpoint {
                 replay.restore(position, checkpoint)?;
             }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{BootInstant, Clock};
-use fleet_store::state::{events, jobs};
+use fleet_model::{events, jobs};
 use fleet_workflow::cloud_event::CloudEvent;
 use metrics::counter;
 use parking_lot::Mutex;
@@ -32,11 +32,11 @@ struct Publisher {
     clock: Arc<dyn Clock>,
     group: Arc<dyn Group>,
     events: mpsc::Sender<CloudEvent>,
-    audience: Mutex<Audience>,
+    demand: Mutex<Demand>,
 }
 
 #[derive(Clone, Default)]
-struct Audience {
+struct Demand {
     check_at: BootInstant,
     /// The source of the site's events, if task events are wanted.
     source: Option<Arc<str>>,
@@ -45,7 +45,7 @@ struct Audience {
 impl TaskEventPublisher {
     /// Publishes through `events` while the state of `group` has listeners for task events.
     pub(crate) fn new(clock: Arc<dyn Clock>, group: Arc<dyn Group>, events: mpsc::Sender<CloudEvent>) -> Self {
-        Self(Some(Arc::new(Publisher { clock, group, events, audience: Mutex::default() })))
+        Self(Some(Arc::new(Publisher { clock, group, events, demand: Mutex::default() })))
     }
 
     /// The source of task events, if they are wanted.
@@ -87,16 +87,16 @@ impl UnpublishedEvents {
 
 impl Publisher {
     fn source(&self) -> Option<Arc<str>> {
-        let mut audience = self.audience.lock();
+        let mut demand = self.demand.lock();
         let now = self.clock.boot_now();
-        if now >= audience.check_at {
-            *audience = Audience { check_at: now.saturating_add(CHECK_EVERY), source: self.read_audience() };
+        if now >= demand.check_at {
+            *demand = Demand { check_at: now.saturating_add(CHECK_EVERY), source: self.read_demand() };
         }
-        audience.source.clone()
+        demand.source.clone()
     }
 
     /// An unreadable state counts as no listeners; it is checked again soon.
-    fn read_audience(&self) -> Option<Arc<str>> {
+    fn read_demand(&self) -> Option<Arc<str>> {
         let reader = self.group.reader().ok()?;
         let is_wanted = events::wants_tasks(&reader, self.clock.now()).ok()?;
         let founding = jobs::site(&reader).ok()?.founding.filter(|_| is_wanted)?;

@@ -1,6 +1,6 @@
 //! The batch of records in flight. It is sent again on every new link until a response covers it.
 
-use fleet_replication::command::{Next, Records};
+use fleet_model::jobs::command::{Next, Records};
 
 /// The batch in flight, if any.
 #[derive(Debug, Default)]
@@ -34,7 +34,8 @@ impl UnacknowledgedBatch {
 #[cfg(test)]
 mod tests {
     use fleet_core::{Fence, JobId};
-    use fleet_store::record::{Content, JournalMark, JournalRecord};
+    use fleet_model::jobs::record::{JournalMark, JournalRecord};
+    use fleet_store::Content;
 
     use super::*;
 

@@ -1,9 +1,11 @@
 //! The part of the handle for jobs with terms, and for those of schedules.
 
 use fleet_core::{ErrorKind, JobId};
-use fleet_replication::command::{Action, Outcome, QueueCommand};
-use fleet_store::record::batch::RowPlace;
-use fleet_store::record::{Content, Terms};
+use fleet_model::command::{Action, Outcome};
+use fleet_model::queues::command::QueueCommand;
+use fleet_model::queues::record::Terms;
+use fleet_model::queues::record::batch::RowPlace;
+use fleet_store::Content;
 
 use super::{JobRequest, Node, unexpected};
 use crate::Error;

@@ -3,15 +3,18 @@
 use std::sync::Arc;
 
 use fleet_core::{JobId, SiteName};
-use fleet_replication::command::{Moving, Submission};
-use fleet_store::record::{Authorship, Job, JobSpec, PeerSite};
-use fleet_store::state::listing::{Listed, listed};
-use fleet_store::state::{jobs, moves};
+use fleet_model::jobs::command::Submission;
+use fleet_model::jobs::listing::{Listed, listed};
+use fleet_model::jobs::record::{Authorship, Job, JobSpec};
+use fleet_model::moves::command::Moving;
+use fleet_model::moves::record::PeerSite;
+use fleet_model::{jobs, moves};
 
 use super::{JobRequest, Node};
 use crate::Error;
 use crate::actors::courier::CourierServer;
-use crate::decisions::routing::{self, Route};
+use crate::decisions::routing;
+use crate::decisions::routing::Route;
 
 impl Node {
     /// Handles requests from couriers of other sites while this node leads.

@@ -1,8 +1,10 @@
 //! The part of the handle for site events.
 
 use fleet_core::{Digest, SiteName};
-use fleet_replication::command::{Action, Outcome, Publication, Taken};
-use fleet_store::record::{Envelope, EventOrigin, OriginKind, Payload, Progress, Subscription};
+use fleet_model::command::{Action, Outcome};
+use fleet_model::events::command::{Publication, Taken};
+use fleet_model::events::record::{Envelope, EventOrigin, OriginKind, Progress, Subscription};
+use fleet_store::Payload;
 use fleet_workflow::cloud_event::CloudEvent;
 
 use super::{Node, unexpected};

@@ -1,8 +1,7 @@
 //! Storage of the node's catalog replica as a port: the store's file, or a simulated disk.
 
 use fleet_core::{Error, NodeId};
-use fleet_store::record::{CatalogEntry, CatalogKey};
-use fleet_store::{CatalogChange, Store};
+use fleet_store::{CatalogChange, CatalogEntry, CatalogKey, Store};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 

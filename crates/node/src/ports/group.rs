@@ -2,15 +2,14 @@
 
 use std::sync::Arc;
 
+use fleet_core::{BootInstant, Error, JobId, NodeId};
+use fleet_model::command::{Action, Outcome};
+use fleet_model::jobs;
+use fleet_model::jobs::record::{CommandId, JobSpec};
+use fleet_replication::{AppliedEntry, Attention, Solitude, WholeState};
+use fleet_store::{Content, Payload, StateReader};
 use futures_util::future::BoxFuture;
 use tokio::sync::{broadcast, watch};
-
-use fleet_core::{BootInstant, Error, JobId, NodeId};
-use fleet_replication::command::{Action, Outcome};
-use fleet_replication::{AppliedEntry, Attention, Solitude, WholeState};
-use fleet_store::StateReader;
-use fleet_store::record::{CommandId, Content, JobSpec, Payload};
-use fleet_store::state::jobs;
 use uuid::Uuid;
 
 use crate::decisions::journal_space::DiskSpace;

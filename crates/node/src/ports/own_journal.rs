@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
+use fleet_core::{Error, Timestamp};
+use fleet_model::jobs::record::JournalRecord;
+use fleet_store::{Evidence, OwnJournal as Head, Store};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-
-use fleet_core::{Error, Timestamp};
-use fleet_store::record::JournalRecord;
-use fleet_store::{Evidence, OwnJournal as Head, Store};
 
 use crate::decisions::session::HeldJob;
 
@@ -45,7 +44,7 @@ impl OwnJournal for Store {
     ) -> BoxFuture<'static, Result<(), Error>> {
         let finish_within_ms = u64::try_from(within.as_millis()).unwrap_or(u64::MAX);
         let head = Head { job, fence, finish_within_ms, refused_at: None };
-        let pending = self.write_own_journal(head, from, records);
+        let pending = self.write_own_journal(head, from, &records);
         async move { pending.await.map_err(failed("write the robot's own journal")) }.boxed()
     }
 
@@ -63,7 +62,9 @@ impl OwnJournal for Store {
         HeldJob { job, fence }: HeldJob,
         from: u32,
     ) -> BoxFuture<'static, Result<(u32, Vec<JournalRecord>), Error>> {
-        let read = self.own_records(job, fence, from, RECORDS_PER_READ).map_err(failed("read the robot's own journal"));
+        let read = self
+            .own_records::<JournalRecord>(job, fence, from, RECORDS_PER_READ)
+            .map_err(failed("read the robot's own journal"));
         let found = read.map(|rows| {
             let first = rows.first().map_or(from, |(position, _)| *position);
             let follows = |((position, _), expected): &(&(u32, JournalRecord), u32)| position == expected;

@@ -6,12 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use fleet_core::{Error, GroupId, SiteName, Timestamp};
+use fleet_store::Payload;
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
-
-use fleet_core::{Error, GroupId, SiteName, Timestamp};
-use fleet_store::record::Payload;
 
 /// The topic of a message between sites. Its bytes begin with a format version defined by the topic's owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -10,15 +10,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use fleet_core::{Error, ErrorKind};
+use fleet_store::Payload;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
-
-use fleet_core::{Error, ErrorKind};
-use fleet_store::record::Payload;
 
 use super::frame::{Frame, GossipPacket, Hello, SiteReport};
 use super::protocol::{Command, Protocol};

@@ -6,13 +6,12 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
-use serde::{Deserialize, Serialize};
-
 use fleet_core::encoding::Format;
 use fleet_core::text::cut;
 use fleet_core::{Error, ErrorKind, GroupId, NodeId, SiteName, Timestamp};
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 use fleet_workflow::FILE_WORD;
+use serde::{Deserialize, Serialize};
 
 use super::hubs::HubOffer;
 use crate::ports::{RobotOffer, SiteObstacle, SiteTopic};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 
 use super::frame::{CallNumber, Part, Piece};
 use super::protocol::MESSAGE_BYTES_MAX;

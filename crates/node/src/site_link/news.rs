@@ -10,13 +10,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, SiteName};
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 use serde::{Deserialize, Serialize};
 
 use super::frame::{Frame, SiteReport};
 
 /// Most sites of a board, including those that were removed from the fleet.
-const SITES_MAX: usize = 2 * fleet_store::state::sites::SITES_MAX;
+const SITES_MAX: usize = 2 * fleet_model::sites::SITES_MAX;
 /// Most changes in one message, which then fits even if all are reports of the largest size.
 const CHANGES_MAX: usize = 200;
 /// Most messages for the news of one board, also while it changes.

@@ -8,7 +8,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 
 use super::frame::{CallNumber, Frame, GossipPacket, PIECE_BYTES_MAX, Part, Piece, SiteReport};
 use super::stats::{LinkStats, Traffic};

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use fleet_core::floors::LINK_FLOOR;
 use fleet_core::{Error, ErrorKind, SiteName};
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 
 use super::frame::{CallNumber, Failure, Frame, GossipPacket, Hello, Part, Piece, SiteReport};
 use super::inbox::{Inbox, PieceResult};

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use fleet_core::{GroupId, NodeId, Timestamp};
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 
 use super::frame::{Frame, GossipPacket, Hello};
 use super::protocol::{Command, Protocol};

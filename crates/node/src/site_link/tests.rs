@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use fleet_core::{Error, ErrorKind, GroupId, NodeId, SiteName, Timestamp};
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tokio::sync::mpsc;

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use fleet_core::JobId;
 use fleet_core::timing::Timing;
+use fleet_model::jobs::record::{JobState, JournalRecord};
 use fleet_node::{JobAction, JobRequest};
-use fleet_store::record::JobState;
 use fleet_workflow::machine::event::Event;
 
 use crate::actors::support::{Fleet, done, id};
@@ -70,7 +70,7 @@ async fn disconnected_results_are_stored_before_the_next_effect() {
         run.end.send(done()).unwrap();
         run = fleet.effects.next().await;
         let fence = fleet.log.job(job).assignment.unwrap().fence;
-        let written = fleet.journals[&id(2)].own_records(job, fence, 0, 100).unwrap();
+        let written = fleet.journals[&id(2)].own_records::<JournalRecord>(job, fence, 0, 100).unwrap();
         let first = written.first().map_or(0, |(position, _)| *position as usize);
         assert_eq!(first + written.len(), results + 1, "the start and {results} results");
     }

@@ -3,9 +3,9 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use fleet_replication::command::Action;
-use fleet_store::record::JobState;
-use fleet_store::state::jobs;
+use fleet_model::command::Action;
+use fleet_model::jobs;
+use fleet_model::jobs::record::JobState;
 
 use crate::actors::support::{Fleet, done, id};
 

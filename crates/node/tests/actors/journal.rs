@@ -4,14 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
-
 use fleet_core::{Error, ErrorKind, Timestamp};
+use fleet_model::jobs::record::JournalRecord;
 use fleet_node::decisions::session::HeldJob;
 use fleet_node::ports::OwnJournal;
-use fleet_store::record::JournalRecord;
 use fleet_store::{Evidence, Store};
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
 
 /// A robot's own journal whose writes take no virtual time.
 pub(crate) struct TestJournal {

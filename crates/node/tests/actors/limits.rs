@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use fleet_core::JobId;
+use fleet_model::command::{Action, interpreter_of};
+use fleet_model::jobs::record::JobState;
+use fleet_model::since;
 use fleet_node::JobAction;
 use fleet_node::decisions::journal_space::DiskSpace;
-use fleet_replication::command::{Action, interpreter_of};
-use fleet_store::record::JobState;
-use fleet_store::since;
 use fleet_workflow::machine::event::Event;
 
 use crate::actors::support::{Fleet, done};

@@ -5,14 +5,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use fleet_core::{Error, ErrorKind, NodeId, SiteName};
+use fleet_membership::{Member, MemberState, Metadata, MetadataVersion, View};
+use fleet_model::jobs::record::JobState;
+use fleet_node::actor_mesh::{Dialer, LinkRequestHandler, LinkResponse, LinkStream, Links, LinksConfig, Request};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tokio::sync::watch;
-
-use fleet_core::{Error, ErrorKind, NodeId, SiteName};
-use fleet_membership::{Member, MemberState, Metadata, MetadataVersion, View};
-use fleet_node::actor_mesh::{Dialer, LinkRequestHandler, LinkResponse, LinkStream, Links, LinksConfig, Request};
-use fleet_store::record::JobState;
 
 use crate::actors::support::{Fleet, done, id};
 

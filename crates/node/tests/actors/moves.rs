@@ -5,20 +5,23 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use fleet_core::limits::{COURIER_BATCH_ITEMS_MAX, QUEUE_JOBS_MAX};
+use fleet_core::{Error, ErrorKind, GroupId, JobId, SiteName};
+use fleet_model::command::Action;
+use fleet_model::jobs::listing::{Listed, listed};
+use fleet_model::jobs::record::{Ending, JobState, Reason};
+use fleet_model::members::record::NodeProfile;
+use fleet_model::moves::command::Moving;
+use fleet_model::moves::outgoing;
+use fleet_model::moves::record::PeerSite;
+use fleet_model::site::tables::SITE;
+use fleet_model::{jobs, moves};
+use fleet_node::ports::{KnownSite, KnownSites, RobotOffer, SiteServer, SiteTopic, Sites};
+use fleet_node::{Interest, JobAction, JobRequest, Node};
+use fleet_store::{Content, Payload};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join_all};
 use tokio::sync::watch;
-
-use fleet_core::limits::{COURIER_BATCH_ITEMS_MAX, QUEUE_JOBS_MAX};
-use fleet_core::{Error, ErrorKind, GroupId, JobId, SiteName};
-use fleet_node::ports::{KnownSite, KnownSites, RobotOffer, SiteServer, SiteTopic, Sites};
-use fleet_node::{Interest, JobAction, JobRequest, Node};
-use fleet_replication::command::{Action, Moving};
-use fleet_replication::outgoing;
-use fleet_store::record::{Content, Ending, JobState, NodeProfile, Payload, PeerSite, Reason};
-use fleet_store::state::listing::{Listed, listed};
-use fleet_store::state::tables::SITE;
-use fleet_store::state::{jobs, moves};
 
 use crate::actors::support::{Fleet, SharedLog, TestClock, done, id};
 
@@ -179,7 +182,7 @@ impl Pair {
             version: "0".to_owned(),
         };
         let admission =
-            fleet_replication::command::NodeAdmission { node: id(1), profile, certificate: None, replaces: None };
+            fleet_model::members::command::NodeAdmission { node: id(1), profile, certificate: None, replaces: None };
         log.commit(Action::PutNode(Box::new(admission))).await.unwrap().accepted().unwrap();
     }
 }

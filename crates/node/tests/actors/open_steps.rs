@@ -5,8 +5,8 @@ use std::time::Duration;
 use fleet_core::JobId;
 use fleet_core::limits::OPEN_STEPS_WITHIN;
 use fleet_core::timing::Timing;
-use fleet_replication::command::{Action, COMMAND_VERSION};
-use fleet_store::record::JobState;
+use fleet_model::command::{Action, COMMAND_VERSION};
+use fleet_model::jobs::record::JobState;
 use fleet_workflow::machine::INTERPRETER_VERSION;
 use tokio::time::{Instant, sleep};
 

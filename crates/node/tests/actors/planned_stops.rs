@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fleet_store::record::JobState;
+use fleet_model::jobs::record::JobState;
 use tokio::time::{Instant, sleep};
 
 use crate::actors::support::{Fleet, Run, done};

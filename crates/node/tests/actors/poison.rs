@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use fleet_core::{Digest, ErrorKind};
-use fleet_store::record::{Content, Ending, JobState, Payload};
-use fleet_store::state::jobs;
+use fleet_model::jobs;
+use fleet_model::jobs::record::{Ending, JobState};
+use fleet_store::{Content, Payload};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use serde_json::json;
 

@@ -3,17 +3,20 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::FutureExt;
-use futures_util::future::{BoxFuture, join_all};
-use tokio::sync::watch;
-
 use fleet_core::{Clock, Error, ErrorKind, GroupId, JobId, SiteName};
+use fleet_model::command::{Action, interpreter_of};
+use fleet_model::jobs::record::JobState;
+use fleet_model::queues::command::QueueCommand;
+use fleet_model::queues::record::{DEFAULT_QUEUE, QueueRules, Rate, Terms};
+use fleet_model::since;
+use fleet_model::time::command::TimeCommand;
 use fleet_node::JobRequest;
 use fleet_node::decisions::placement::INTERPRETER_CAPABILITY;
 use fleet_node::ports::{KnownSite, KnownSites, RobotOffer, SiteTopic, Sites};
-use fleet_replication::command::{Action, QueueCommand, TimeCommand, interpreter_of};
-use fleet_store::record::{DEFAULT_QUEUE, JobState, Payload, QueueRules, Rate, Terms};
-use fleet_store::since;
+use fleet_store::Payload;
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, join_all};
+use tokio::sync::watch;
 
 use crate::actors::support::{Fleet, SharedLog, TestClock, done, id};
 

@@ -3,12 +3,14 @@
 use std::time::Duration;
 
 use fleet_core::{Clock, JobId, Timestamp};
-use fleet_replication::command::{Action, ScheduleCommand};
-use fleet_store::record::approval::ApprovalStep;
-use fleet_store::record::{
-    CatchUp, Content, DEFAULT_QUEUE, EventOrigin, Milestone, OriginKind, Overlap, Schedule, SchedulePlan, Timing,
-};
-use fleet_store::state::{jobs, schedules};
+use fleet_model::approvals::record::ApprovalStep;
+use fleet_model::command::Action;
+use fleet_model::events::record::{EventOrigin, Milestone, OriginKind};
+use fleet_model::queues::record::DEFAULT_QUEUE;
+use fleet_model::schedules::command::ScheduleCommand;
+use fleet_model::schedules::record::{CatchUp, Overlap, Schedule, SchedulePlan, Timing};
+use fleet_model::{jobs, schedules};
+use fleet_store::Content;
 use fleet_workflow::cloud_event::CloudEvent;
 use serde_json::{Value, json};
 

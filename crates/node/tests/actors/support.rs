@@ -6,13 +6,19 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
-use tokio::sync::{broadcast, oneshot, watch};
-
 use fleet_core::limits::INLINE_BYTES_MAX;
 use fleet_core::timing::Timing;
-use fleet_core::{BootInstant, Clock, Digest, Error, ErrorKind, FleetId, GroupId, JobId, NodeId, SiteName, Timestamp};
+use fleet_core::{
+    BootInstant, Clock, Digest, Error, ErrorKind, FleetId, GroupId, JobId, NodeId, SiteName, Timestamp, WorkflowName,
+};
+use fleet_model::command::{Action, Command as GroupCommand, Outcome};
+use fleet_model::fsm::EntryPosition;
+use fleet_model::jobs::command::Submission;
+use fleet_model::jobs::record::{Authorship, CommandId, Job, JobSpec, JobState, JournalRecord};
+use fleet_model::members::command::NodeAdmission;
+use fleet_model::members::record::NodeProfile;
+use fleet_model::site::record::Founding;
+use fleet_model::{fsm, jobs, since};
 use fleet_node::decisions::journal_space::DiskSpace;
 use fleet_node::decisions::session::LeaderTerm;
 use fleet_node::ports::{
@@ -21,16 +27,12 @@ use fleet_node::ports::{
 use fleet_node::robot_stream::RobotReport;
 use fleet_node::{JobRequest, Node, NodeConfig, NodePorts};
 use fleet_replication::AppliedEntry;
-use fleet_replication::command::{Action, Command as GroupCommand, NodeAdmission, Outcome, Submission};
-use fleet_replication::fsm::{self, EntryPosition};
-use fleet_store::record::{
-    Authorship, CommandId, Content, Founding, Job, JobSpec, JobState, JournalRecord, NodeProfile, Payload, WorkflowName,
-};
-use fleet_store::since;
-use fleet_store::state::jobs;
-use fleet_store::{StateReader, Store};
+use fleet_store::{Content, Payload, StateReader, Store};
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::{Event, Outcome as EffectOutcome};
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use tokio::sync::{broadcast, oneshot, watch};
 
 use crate::actors::journal::TestJournal;
 use crate::actors::robot_link::TestLink;

@@ -4,23 +4,25 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
-
 use fleet_core::limits::ENDED_JOB_RETENTION;
 use fleet_core::site_clock::SiteClock;
 use fleet_core::timing::Timing;
 use fleet_core::{Clock, FleetId, JobId, NodeId, SiteName, SystemClock};
+use fleet_model::command::Action;
+use fleet_model::jobs::record::JobState;
+use fleet_model::members::command::NodeAdmission;
+use fleet_model::members::record::NodeProfile;
+use fleet_model::site::record::Founding;
+use fleet_model::{fsm, jobs};
 use fleet_node::ports::{EffectContext, EffectReport, Effects, Group as _};
 use fleet_node::robot_stream::RobotReport;
 use fleet_node::{Interest, JobRequest, Node, NodeConfig, NodePorts, SiteGroup};
-use fleet_replication::command::{Action, NodeAdmission};
-use fleet_replication::{CallError, CallFuture, Group, GroupConfig, GroupNetwork, TimeConfig, fsm};
+use fleet_replication::{CallError, CallFuture, Group, GroupConfig, GroupNetwork, TimeConfig};
 use fleet_sim::TestSize;
-use fleet_store::Store;
-use fleet_store::record::{Founding, JobState, NodeProfile, Payload};
-use fleet_store::state::jobs;
+use fleet_store::{Payload, Store};
 use fleet_workflow::machine::effect::Effect;
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
 
 use crate::actors::robot_link::TestLink;
 use crate::actors::support::{GROUP, definition_of, done, no_sites};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use fleet_model::command::{Action, COMMAND_VERSION};
 use fleet_node::decisions::placement::INTERPRETER_CAPABILITY;
-use fleet_replication::command::{Action, COMMAND_VERSION};
 use fleet_workflow::machine::INTERPRETER_VERSION;
 
 use crate::actors::support::{Fleet, done, id};

@@ -12,11 +12,11 @@ use std::time::Duration;
 
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, Fence, JobId, NodeId, SessionId};
+use fleet_model::jobs::record::Absence;
+use fleet_model::time::record::Patience;
 use fleet_node::decisions::session::{
     Claim, EndKind, Finishing, HeartbeatResponse, HeldJob, LeaderSessions, LeaderTerm, LeaseHeartbeat, RobotSession,
 };
-
-use fleet_store::record::{Absence, Patience};
 
 use crate::session_model::rule::Rule;
 

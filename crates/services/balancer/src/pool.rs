@@ -19,9 +19,9 @@ use crate::stream::{Stream, Usage};
 use crate::target::{Claim, Target};
 
 /// The time for which a request waits if no replica takes it. A crashed replica is usually back sooner.
-const PATIENCE: Duration = Duration::from_secs(1);
+const REPLICA_WAIT_MAX: Duration = Duration::from_secs(1);
 /// The same if a connection was neither accepted nor refused. Linux drops it while the queue of a busy replica is full.
-const BUSY_PATIENCE: Duration = Duration::from_secs(10);
+const BUSY_REPLICA_WAIT_MAX: Duration = Duration::from_secs(10);
 /// The pause between two looks during that time.
 const LOOK_EVERY: Duration = Duration::from_millis(10);
 
@@ -165,12 +165,20 @@ pub(crate) struct Search<'a> {
     tried: Vec<ReplicaId>,
     /// The time at which it had first tried all replicas.
     waits_since: Option<Instant>,
-    patience: Duration,
+    wait_max: Duration,
 }
 
 impl<'a> Search<'a> {
     pub(crate) fn new(pools: &'a Pools, pool: Arc<Pool>, preferred: Option<ReplicaId>) -> Self {
-        Self { pools, pool, preferred, responder: None, tried: Vec::new(), waits_since: None, patience: PATIENCE }
+        Self {
+            pools,
+            pool,
+            preferred,
+            responder: None,
+            tried: Vec::new(),
+            waits_since: None,
+            wait_max: REPLICA_WAIT_MAX,
+        }
     }
 
     /// Connects to `claim`, or passes over it.
@@ -191,7 +199,7 @@ impl<'a> Search<'a> {
 
     /// Notes that the node of `claim` is too slow. Its other replicas would take as long.
     pub(crate) fn pass_over_node(&mut self, claim: &Claim) {
-        self.patience = BUSY_PATIENCE;
+        self.wait_max = BUSY_REPLICA_WAIT_MAX;
         let neighbors = self.pool.targets.iter().filter(|other| claim.node().is_some() && other.node() == claim.node());
         self.tried.extend(neighbors.map(|other| other.backend.replica));
     }
@@ -211,7 +219,7 @@ impl<'a> Search<'a> {
             if !Arc::ptr_eq(&std::mem::replace(&mut self.pool, latest), &self.pool) {
                 continue;
             }
-            if self.waits_since.get_or_insert_with(Instant::now).elapsed() >= self.patience {
+            if self.waits_since.get_or_insert_with(Instant::now).elapsed() >= self.wait_max {
                 return None;
             }
             tokio::time::sleep(LOOK_EVERY).await;

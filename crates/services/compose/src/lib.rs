@@ -23,7 +23,7 @@ mod web;
 mod words;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
+use std::{fmt, io};
 
 use fleet_service_spec::{Condition, DEFAULT_NAMESPACE, Declared, Probe, Restart, check_name};
 
@@ -46,8 +46,8 @@ pub trait Surroundings {
     /// nothing is at that path, and `None` if a file is.
     ///
     /// # Errors
-    /// The reason why it cannot be read.
-    fn file(&mut self, path: &str) -> Result<Option<String>, String>;
+    /// If it exists, but cannot be read.
+    fn file(&mut self, path: &str) -> io::Result<Option<String>>;
 }
 
 /// Surroundings that were collected elsewhere and sent with a file.
@@ -64,7 +64,7 @@ impl Surroundings for Given {
         self.variables.get(name).cloned()
     }
 
-    fn file(&mut self, path: &str) -> Result<Option<String>, String> {
+    fn file(&mut self, path: &str) -> io::Result<Option<String>> {
         Ok(self.files.get(path).cloned())
     }
 }
@@ -120,8 +120,9 @@ fn read_merged(files: &[Named<'_>], options: &Options, surroundings: &mut dyn Su
     let tree = merging::project(&mut reader, files);
     reader.conclude(tree, |reader, root| {
         let mut top = reader.map(root);
-        let named =
-            top.take("name").and_then(|field| reader.parse(&field, |name| check_name(name).map(|()| name.to_owned())));
+        let named = top
+            .take("name")
+            .and_then(|field| reader.parse(&field, |name| Ok(check_name(name).map(|()| name.to_owned())?)));
         let mut variable = |name| reader.variable(name).filter(|value| !value.is_empty());
         let (project, listed) = (variable("COMPOSE_PROJECT_NAME"), variable("COMPOSE_PROFILES"));
         let listed = listed.filter(|_| options.profiles.is_empty());
@@ -132,14 +133,14 @@ fn read_merged(files: &[Named<'_>], options: &Options, surroundings: &mut dyn Su
         reader.namespace.clone_from(&namespace);
         top.skip("version");
         names::read_networks(reader, &mut top);
-        let shared = storage::Shared::read(reader, &mut top);
+        let declarations = storage::Declarations::read(reader, &mut top);
         let front = web::Front::read(reader, &mut top, options);
         let declared = top.take("services").map(|field| reader.entries(&field)).unwrap_or_default();
         reader.may_be_stack =
             reader.quietly(|reader| declared.iter().any(|(_, field)| reader.map(field).take("deploy").is_some()));
         let middlewares = reader.quietly(|reader| traefik::Middlewares::of(reader, &declared, &profiles));
         let service_names = declared.iter().map(|(name, _)| name.clone()).collect();
-        let file = service::File { namespace, service_names, shared, front, middlewares };
+        let file = service::File { namespace, service_names, declarations, front, middlewares };
 
         let mut services = Vec::new();
         let mut links = Vec::new();

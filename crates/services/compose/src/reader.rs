@@ -3,14 +3,12 @@
 //! A value with an error becomes `None`, and reading continues, so that one attempt shows all errors.
 
 use std::collections::BTreeMap;
+use std::{fmt, io};
 
 use fleet_workflow::source::{self, Content, Member, Node, Position};
 
 use crate::folders::Folders;
 use crate::{Outcome, Problem, Surroundings, VARIABLES_FILE, interpolation, merging, words};
-
-/// The words of the notice about a variable without a value.
-const UNSET: &str = "is not set, so it is empty";
 
 /// Most bytes that variables, env files and configs may add to one file, with each use counted.
 const ADDED_BYTES_MAX: usize = 16 << 20;
@@ -98,6 +96,8 @@ pub(crate) struct Reader<'s> {
     lines: u32,
     errors: Vec<Problem>,
     notices: Vec<Problem>,
+    /// The notices about variables that are not set.
+    unset_notices: Vec<Problem>,
     /// See [`ADDED_BYTES_MAX`].
     added_bytes: usize,
 }
@@ -114,6 +114,7 @@ impl<'s> Reader<'s> {
             lines: 0,
             errors: Vec::new(),
             notices: Vec::new(),
+            unset_notices: Vec::new(),
             added_bytes: 0,
         };
         let start = Node { position: Position { line: 1, column: 1 }, content: Content::Null };
@@ -161,7 +162,7 @@ impl<'s> Reader<'s> {
         }
         // An empty variable may be the cause of an error in its line.
         let is_cause = |notice: &&Problem| {
-            notice.message.contains(UNSET) && self.errors.iter().any(|error| error.line == notice.line)
+            self.unset_notices.contains(notice) && self.errors.iter().any(|error| error.line == notice.line)
         };
         let causes: Vec<Problem> = self.notices.iter().filter(is_cause).cloned().collect();
         self.errors.extend(causes);
@@ -209,8 +210,8 @@ impl<'s> Reader<'s> {
         Problem::at(field.line, message)
     }
 
-    pub(crate) fn error(&mut self, field: &Field<'_>, text: impl AsRef<str>) {
-        self.errors.push(Self::problem(field, text.as_ref()));
+    pub(crate) fn error(&mut self, field: &Field<'_>, text: impl fmt::Display) {
+        self.errors.push(Self::problem(field, &text.to_string()));
     }
 
     pub(crate) fn notice(&mut self, field: &Field<'_>, text: impl AsRef<str>) {
@@ -327,7 +328,9 @@ impl<'s> Reader<'s> {
         };
         let result = interpolation::interpolate(text, &mut lookup, &mut unset);
         for name in unset {
-            self.notice(field, format!("the variable `{name}` {UNSET}; write `$$` for a dollar sign"));
+            let text = format!("the variable `{name}` is not set, so it is empty; write `$$` for a dollar sign");
+            self.unset_notices.push(Self::problem(field, &text));
+            self.notice(field, text);
         }
         if self.may_be_stack {
             self.notice_replaced_defaults(field, text);
@@ -369,7 +372,8 @@ impl<'s> Reader<'s> {
         if self.is_full() {
             return None;
         }
-        let missing = || Err("it does not exist, or was not sent with this file".to_owned());
+        let missing =
+            || Err(io::Error::new(io::ErrorKind::NotFound, "it does not exist, or was not sent with this file"));
         let place = self.place(field, path);
         let found = match self.surroundings.as_mut()?.file(&place) {
             Ok(None) if is_required => missing(),

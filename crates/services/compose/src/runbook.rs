@@ -6,7 +6,8 @@
 use std::collections::BTreeSet;
 
 use fleet_service_spec::{
-    Condition, Container, Declared, Dependency, Program, REPLICAS_MAX, Scaling, ScalingRule, ServiceName, Spec,
+    Condition, Container, Declared, Dependency, InvalidName, Program, REPLICAS_MAX, Scaling, ScalingRule, ServiceName,
+    Spec,
 };
 
 use crate::reader::{Field, Map, Reader};
@@ -20,7 +21,25 @@ const CONFIG_KEYS: &[&str] =
     &["replicas", "rolling_update_config", "health_check_config", "environment_variables", "resource_limits"];
 
 /// Finds a service by the name in a file. Returns its whole name and, if it exists, its current version.
-pub type Lookup<'a> = &'a dyn Fn(&str) -> Result<(ServiceName, Option<Spec>), String>;
+pub type Lookup<'a> = &'a dyn Fn(&str) -> Result<(ServiceName, Option<Spec>), LookupError>;
+
+/// Why a name in a file stands for no service.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum LookupError {
+    /// It is not valid.
+    #[error(transparent)]
+    Name(#[from] InvalidName),
+    /// The site cannot tell which service it means, for this reason.
+    #[error("{0}")]
+    Unresolved(String),
+}
+
+/// The message, for callers that only show it.
+impl From<LookupError> for String {
+    fn from(error: LookupError) -> Self {
+        error.to_string()
+    }
+}
 
 /// The kinds of files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

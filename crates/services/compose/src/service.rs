@@ -8,7 +8,7 @@ use fleet_service_spec::{
 };
 
 use crate::reader::{Field, Map, Reader, Variables};
-use crate::storage::Shared;
+use crate::storage::Declarations;
 use crate::traefik::Middlewares;
 use crate::web::Front;
 use crate::{deploy, extension, ports, program, storage, templates, traefik, web, words};
@@ -20,7 +20,7 @@ const GLOBAL_PORTS_MAX: usize = (REPLICA_PORTS_MAX / REPLICAS_MAX) as usize;
 pub(crate) struct File {
     pub(crate) namespace: String,
     pub(crate) service_names: BTreeSet<String>,
-    pub(crate) shared: Shared,
+    pub(crate) declarations: Declarations,
     pub(crate) front: Front,
     pub(crate) middlewares: Middlewares,
 }
@@ -48,7 +48,7 @@ pub(crate) fn read(
     spec.stop_grace_ms = reader.get(&mut map, "stop_grace_period", words::duration);
     reader.section(&mut map, "healthcheck", |reader, check| health_check(reader, field, check, &mut spec));
     spec.aliases = aliases(reader, &mut map);
-    storage::read(reader, &mut map, &file.shared, &mut spec);
+    storage::read(reader, &mut map, &file.declarations, &mut spec);
     let mut labels = reader.pairs(&mut map, "labels");
     let replicas = deploy::read(reader, &mut map, &mut spec, &mut labels);
     let declared_protocols = ports::read(reader, &mut map, &mut spec);
@@ -251,7 +251,7 @@ pub(crate) fn health_check(reader: &mut Reader<'_>, owner: &Field<'_>, map: &mut
 
 /// The further names of a service, from `container_name` and its networks.
 fn aliases(reader: &mut Reader<'_>, map: &mut Map<'_>) -> Vec<String> {
-    let name = |text: &str| fleet_service_spec::check_name(text).map(|()| text.to_owned());
+    let name = |text: &str| fleet_service_spec::check_name(text).map(|()| text.to_owned()).map_err(String::from);
     let mut aliases = Vec::new();
     if let Some(field) = map.take("container_name") {
         reader.notice(&field, "it is only a further name of the service, because each replica has its own");

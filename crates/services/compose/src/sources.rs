@@ -65,7 +65,8 @@ impl Named<'_> {
         surroundings: &mut dyn Surroundings,
     ) -> Checked<(&'static str, Vec<String>)> {
         let namespace = options.namespace.as_deref().unwrap_or(DEFAULT_NAMESPACE);
-        let lookup = |name: &str| Ok((ServiceName::new(namespace, name).or_else(|_| name.parse())?, None));
+        let lookup =
+            |name: &str| Ok((ServiceName::new(namespace, name).or_else(|_| name.parse::<ServiceName>())?, None));
         let names = |services: Vec<Declared>| services.iter().map(|service| service.name.to_string()).collect();
         match if overrides.is_empty() { runbook::kind_of(self.1) } else { runbook::Kind::Compose } {
             runbook::Kind::Policies => {

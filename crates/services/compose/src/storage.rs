@@ -20,7 +20,7 @@ const OWNER_CHECKED_PATHS: [&str; 5] =
     ["/etc/cron.d/", "/etc/crontab", "/var/spool/cron/", "/etc/logrotate.", "/etc/sudoers"];
 
 /// The declarations of a file, by the names that its services use.
-pub(crate) struct Shared {
+pub(crate) struct Declarations {
     volumes: BTreeMap<String, Volume>,
     configs: BTreeMap<String, Content>,
     secrets: BTreeMap<String, Content>,
@@ -33,7 +33,7 @@ enum Content {
     Stored(String),
 }
 
-impl Shared {
+impl Declarations {
     pub(crate) fn read(reader: &mut Reader<'_>, top: &mut Map<'_>) -> Self {
         Self {
             volumes: each(reader, top, "volumes", volumes::read),
@@ -141,7 +141,7 @@ fn target(path: &str, spec: &Spec) -> Result<String, String> {
 }
 
 /// Reads the volumes, configs and secrets of a service.
-pub(crate) fn read(reader: &mut Reader<'_>, map: &mut Map<'_>, shared: &Shared, spec: &mut Spec) {
+pub(crate) fn read(reader: &mut Reader<'_>, map: &mut Map<'_>, declarations: &Declarations, spec: &mut Spec) {
     let mut mounts: Vec<(MountParts, Field<'_>)> = Vec::new();
     for item in reader.items(map, "volumes") {
         let parts = if item.is_map() { long_mount(reader, &item, spec) } else { reader.parse(&item, short_mount) };
@@ -154,12 +154,13 @@ pub(crate) fn read(reader: &mut Reader<'_>, map: &mut Map<'_>, shared: &Shared, 
     }
     let targets: Vec<String> = mounts.iter().map(|(parts, _)| parts.target.clone()).collect();
     for (parts, item) in mounts {
-        add_mount(reader, &item, parts, (shared, &targets), spec)
+        add_mount(reader, &item, parts, (declarations, &targets), spec)
             .unwrap_or_else(|problem| reader.error(&item, problem));
     }
 
     let [of_configs, of_secrets] = if spec.container().is_some() { ["/", "/run/secrets/"] } else { ["", "secrets/"] };
-    for (key, declared, folder) in [("configs", &shared.configs, of_configs), ("secrets", &shared.secrets, of_secrets)]
+    for (key, declared, folder) in
+        [("configs", &declarations.configs, of_configs), ("secrets", &declarations.secrets, of_secrets)]
     {
         for item in reader.items(map, key) {
             match file_use(reader, &item, declared, folder, spec) {
@@ -299,7 +300,7 @@ fn add_mount(
     reader: &mut Reader<'_>,
     item: &Field<'_>,
     parts: MountParts,
-    (shared, targets): (&Shared, &[String]),
+    (declarations, targets): (&Declarations, &[String]),
     spec: &mut Spec,
 ) -> Result<(), String> {
     let MountParts { source, target: path, is_read_only, label } = parts;
@@ -323,8 +324,10 @@ fn add_mount(
         }
         Some(path) if path.starts_with(['/', '.', '~']) => (Source::Path(absolute(&path)?), None),
         Some(name) => {
-            let declared =
-                shared.volumes.get(&name).ok_or_else(|| format!("`volumes` at the top of the file lacks `{name}`"))?;
+            let declared = declarations
+                .volumes
+                .get(&name)
+                .ok_or_else(|| format!("`volumes` at the top of the file lacks `{name}`"))?;
             if let Kind::Driven(driver) = &declared.kind {
                 spec.container().ok_or("only the volume of a container can have a driver")?;
                 reader.count(driver.options.iter().map(|(key, value)| key.len() + value.len()).sum());

@@ -34,7 +34,8 @@ impl Front {
 }
 
 fn secret_name(text: &str) -> Result<String, String> {
-    check_name(text).map(|()| text.to_owned())
+    check_name(text)?;
+    Ok(text.to_owned())
 }
 
 /// `acme`, or the names of the secrets with a certificate and its key.

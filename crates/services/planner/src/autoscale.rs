@@ -34,10 +34,10 @@ pub struct Load {
 
 /// The leader's memory of what the policies have asked for.
 #[derive(Clone, Debug, Default)]
-pub struct Autoscaler(BTreeMap<ServiceName, Wishes>);
+pub struct Autoscaler(BTreeMap<ServiceName, Recommendations>);
 
 #[derive(Clone, Debug)]
-struct Wishes {
+struct Recommendations {
     began: Timestamp,
     /// The numbers of the last cooldown that no later one has reached: the first is the highest.
     peaks: VecDeque<(Timestamp, u32)>,
@@ -49,14 +49,16 @@ impl Autoscaler {
         self.0.retain(|name, _| state.services.get(name).is_some_and(|service| service.scaling.is_some()));
         for service in state.services.values_mut().filter(|service| !service.is_removed) {
             let Some(scaling) = &service.scaling else { continue };
-            let wishes =
-                self.0.entry(service.name.clone()).or_insert(Wishes { began: world.now, peaks: VecDeque::new() });
+            let recommendations = self
+                .0
+                .entry(service.name.clone())
+                .or_insert(Recommendations { began: world.now, peaks: VecDeque::new() });
             let load = world.loads.get(&service.name).copied().unwrap_or_default();
             // A person has stopped the service.
             let is_stopped = service.count == 0 && scaling.min > 0;
             let decision = match scaling.rule {
                 _ if is_stopped || service.stage() == Some(Stage::Waiting) => None,
-                ScalingRule::Targets { .. } => by_targets(service, scaling, load, wishes, world),
+                ScalingRule::Targets { .. } => by_targets(service, scaling, load, recommendations, world),
                 ScalingRule::Thresholds { .. } => by_thresholds(service, scaling, load, world),
             };
             if let Some((count, reason)) = decision.filter(|(count, _)| *count != service.count) {
@@ -132,25 +134,25 @@ fn by_targets(
     service: &Service,
     scaling: &Scaling,
     load: Load,
-    wishes: &mut Wishes,
+    recommendations: &mut Recommendations,
     world: &World,
 ) -> Option<(u32, String)> {
     let needs = needs(&scaling.rule, service.count, load);
     let is_complete = needs.iter().all(Option::is_some);
     let highest = needs.into_iter().flatten().max_by_key(|(count, _)| *count);
-    let wish = highest
+    let desired = highest
         .as_ref()
         .map_or(service.count, |(count, _)| if is_complete { *count } else { service.count.max(*count) });
-    let wish = wish.clamp(scaling.min, scaling.max);
-    wishes.peaks.retain(|(at, count)| *count > wish && world.ms_since(*at) < scaling.cooldown_ms);
-    wishes.peaks.push_back((world.now, wish));
+    let desired = desired.clamp(scaling.min, scaling.max);
+    recommendations.peaks.retain(|(at, count)| *count > desired && world.ms_since(*at) < scaling.cooldown_ms);
+    recommendations.peaks.push_back((world.now, desired));
     let (_, reason) = highest?;
     let quiet_ms = world.ms_since(service.scaled_at);
-    if wish > service.count {
+    if desired > service.count {
         let is_due = service.count == 0 || quiet_ms >= GROW_EVERY_MS.min(scaling.cooldown_ms);
-        return is_due.then(|| (wish.min((2 * service.count).max(service.count + 4)), reason));
+        return is_due.then(|| (desired.min((2 * service.count).max(service.count + 4)), reason));
     }
-    let (_, peak) = *wishes.peaks.front()?;
-    (quiet_ms.min(world.ms_since(wishes.began)) >= scaling.cooldown_ms && peak < service.count)
+    let (_, peak) = *recommendations.peaks.front()?;
+    (quiet_ms.min(world.ms_since(recommendations.began)) >= scaling.cooldown_ms && peak < service.count)
         .then_some((peak, reason))
 }

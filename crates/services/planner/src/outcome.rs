@@ -5,7 +5,7 @@ use fleet_service_spec::host::{Failure, Health};
 use crate::{Change, FAILURES_MAX, Outcome, Phase, Replica, Service, Stage, State, World};
 
 /// The time for which a replica may lack a node before a change without a deployment has failed, milliseconds.
-const OBSTACLE_PATIENCE_MS: u64 = 5_000;
+const PLACEMENT_TIMEOUT_MS: u64 = 5_000;
 
 /// A change that a client waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -99,7 +99,7 @@ impl State {
     /// Whether `service` has the replicas that it should have.
     fn of_replicas(&self, service: &Service, world: &World) -> Verdict {
         let wanted = self.wanted(service, world);
-        let is_quiet = service.notes.last().is_none_or(|note| world.ms_since(note.at) >= OBSTACLE_PATIENCE_MS);
+        let is_quiet = service.notes.last().is_none_or(|note| world.ms_since(note.at) >= PLACEMENT_TIMEOUT_MS);
         let obstacle = service.obstacle.as_ref().filter(|_| is_quiet);
         if self.needs_promotion(service) && wanted > 0 && service.healthy() <= wanted && obstacle.is_none() {
             return Verdict::Running;

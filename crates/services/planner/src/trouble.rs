@@ -68,10 +68,10 @@ impl Service {
         }
     }
 
-    /// Whether `trouble` has just lasted for `patience_ms`.
-    fn is_due(&mut self, trouble: Trouble, patience_ms: u64, world: &World) -> bool {
+    /// Whether `trouble` has just lasted for `due_after_ms`.
+    fn is_due(&mut self, trouble: Trouble, due_after_ms: u64, world: &World) -> bool {
         let (since, has_incident) = *self.troubles.entry(trouble).or_insert((world.now, false));
-        !has_incident && world.ms_since(since) >= patience_ms
+        !has_incident && world.ms_since(since) >= due_after_ms
     }
 }
 

@@ -9,9 +9,7 @@ use std::sync::Once;
 use fleet_service_spec::ImageIdentity;
 use fleet_service_spec::host::{Orders, Report};
 
-use crate::{Adoptee, Host, Settings};
-
-const REFUSAL: &str = "nodes on Windows run no services; add a node on Linux";
+use crate::{Adoptee, Error, Host, Settings};
 
 /// Returns `None`, because this process is never a host.
 pub fn main(_: impl IntoIterator<Item = OsString>) -> Option<ExitCode> {
@@ -24,7 +22,7 @@ impl Host {
         static WARNING: Once = Once::new();
 
         if !orders.replicas.is_empty() {
-            return Err(io::Error::new(io::ErrorKind::Unsupported, REFUSAL));
+            return Err(io::Error::new(io::ErrorKind::Unsupported, Error::Unsupported));
         }
         if orders.has_work() {
             WARNING.call_once(|| {
@@ -43,15 +41,15 @@ impl Host {
         Ok(false)
     }
 
-    pub async fn call_engine(&self, _: Settings) -> Result<String, String> {
-        Err(REFUSAL.to_owned())
+    pub async fn call_engine(&self, _: Settings) -> Result<String, Error> {
+        Err(Error::Unsupported)
     }
 
     pub async fn image(&self, _: Settings, _name: &str) -> Option<ImageIdentity> {
         None
     }
 
-    pub async fn adopt_volumes(&self, _: Settings, _: &[Adoptee]) -> Result<(), String> {
-        Err(REFUSAL.to_owned())
+    pub async fn adopt_volumes(&self, _: Settings, _: &[Adoptee]) -> Result<(), Error> {
+        Err(Error::Unsupported)
     }
 }

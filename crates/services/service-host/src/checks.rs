@@ -1,5 +1,6 @@
-//! Runs one health check. An error is the text that people see.
+//! Runs one health check. People see the message of its error.
 
+use std::io;
 use std::net::IpAddr;
 use std::time::Duration;
 
@@ -9,6 +10,7 @@ use fleet_service_spec::routes::Backend;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 
+use crate::ProgramError;
 use crate::context::Context;
 
 /// An engine's proxy accepts every connection, and closes it within this time if nothing listens in the container.
@@ -27,6 +29,31 @@ pub(crate) const END_CHECKS: &str =
     r#"for p in /proc/[0-9]*; do if grep -qs "$0" $p/environ; then kill -9 ${p#/proc/} || true; fi; done"#;
 /// The time for that.
 const END_WITHIN: Duration = Duration::from_secs(10);
+
+/// Why a replica has not passed a check.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum CheckError {
+    #[error("its container does not run")]
+    NoContainer,
+    #[error("cannot connect to {address}: {cause}")]
+    Connect { address: String, cause: io::Error },
+    #[error("the connection to {0} was closed at once")]
+    Closed(String),
+    #[error(transparent)]
+    Transfer(io::Error),
+    #[error("the response is not HTTP")]
+    NotHttp,
+    #[error("status {0}")]
+    Status(String),
+    #[error("GET {path}: {cause}")]
+    Request { path: String, cause: Box<CheckError> },
+    #[error(transparent)]
+    Command(ProgramError),
+    #[error("the check took more than {0:?}")]
+    Late(Duration),
+    #[error("the check took more than {0:?}, and cannot be ended without `sh` in the image")]
+    Endless(Duration),
+}
 
 /// A check that is ready to run.
 #[derive(Clone)]
@@ -49,7 +76,7 @@ pub(crate) enum Trial {
 }
 
 impl Trial {
-    pub(crate) async fn run(&self, context: &Context, timeout: Duration) -> Result<(), String> {
+    pub(crate) async fn run(&self, context: &Context, timeout: Duration) -> Result<(), CheckError> {
         let tried = async {
             match self {
                 Self::Nothing => Ok(()),
@@ -60,51 +87,49 @@ impl Trial {
                     if result.is_err() && host != LOCAL_HOST {
                         result = http(backend, LOCAL_HOST, path).await.or(result);
                     }
-                    result.map_err(|problem| format!("GET {path}: {problem}"))
+                    result.map_err(|cause| CheckError::Request { path: path.clone(), cause: Box::new(cause) })
                 }
-                Self::Command { start, .. } => context.run(start.clone()).await.map(drop),
+                Self::Command { start, .. } => context.run(start.clone()).await.map(drop).map_err(CheckError::Command),
             }
         };
         if let Ok(result) = tokio::time::timeout(timeout, tried).await {
             return result;
         }
 
-        let late = format!("the check took more than {timeout:?}");
-        let Self::Command { end: Some(end), .. } = self else { return Err(late) };
+        let Self::Command { end: Some(end), .. } = self else { return Err(CheckError::Late(timeout)) };
         match tokio::time::timeout(END_WITHIN, context.run(Start::clone(end))).await {
-            Ok(Ok(_)) => Err(late),
-            _ => Err(format!("{late}, and cannot be ended without `sh` in the image")),
+            Ok(Ok(_)) => Err(CheckError::Late(timeout)),
+            _ => Err(CheckError::Endless(timeout)),
         }
     }
 }
 
-async fn connect(backend: &Backend) -> Result<TcpStream, String> {
-    connect_directly(backend).await.map_err(|error| format!("cannot connect to {}: {error}", backend.address))
+async fn connect(backend: &Backend) -> Result<TcpStream, CheckError> {
+    connect_directly(backend).await.map_err(|cause| CheckError::Connect { address: backend.address.clone(), cause })
 }
 
-async fn tcp(backend: &Backend, is_container: bool) -> Result<(), String> {
+async fn tcp(backend: &Backend, is_container: bool) -> Result<(), CheckError> {
     let mut stream = connect(backend).await?;
     if is_container
         && matches!(tokio::time::timeout(PROXY_CLOSES_WITHIN, stream.read(&mut [0])).await, Ok(Ok(0) | Err(_)))
     {
-        return Err(format!("the connection to {} was closed at once", backend.address));
+        return Err(CheckError::Closed(backend.address.clone()));
     }
     Ok(())
 }
 
-async fn http(backend: &Backend, host: &str, path: &str) -> Result<(), String> {
+async fn http(backend: &Backend, host: &str, path: &str) -> Result<(), CheckError> {
     let mut stream = connect(backend).await?;
     let request =
         format!("GET {path} HTTP/1.1\r\nHost: {host}\r\nUser-Agent: fleet-check\r\nConnection: close\r\n\r\n");
-    stream.write_all(request.as_bytes()).await.map_err(|error| error.to_string())?;
+    stream.write_all(request.as_bytes()).await.map_err(CheckError::Transfer)?;
     let (mut response, mut line) = (BufReader::new(stream.take(RESPONSE_BYTES_MAX)), Vec::new());
-    response.read_until(b'\n', &mut line).await.map_err(|error| error.to_string())?;
+    response.read_until(b'\n', &mut line).await.map_err(CheckError::Transfer)?;
     // A server logs an error if its client leaves before the end of the response.
     let _ = tokio::time::timeout(PROXY_CLOSES_WITHIN, response.read_to_end(&mut Vec::new())).await;
     let line = String::from_utf8_lossy(&line);
-    let status =
-        line.trim_end().strip_prefix("HTTP/1.").and_then(|rest| rest.get(2..)).ok_or("the response is not HTTP")?;
-    if status.starts_with(['2', '3']) { Ok(()) } else { Err(format!("status {status}")) }
+    let status = line.trim_end().strip_prefix("HTTP/1.").and_then(|rest| rest.get(2..)).ok_or(CheckError::NotHttp)?;
+    if status.starts_with(['2', '3']) { Ok(()) } else { Err(CheckError::Status(status.to_owned())) }
 }
 
 /// What the host learns about a run besides the results of its checks.

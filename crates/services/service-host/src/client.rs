@@ -9,10 +9,10 @@ use fleet_service_spec::host::{Orders, Report};
 use crate::context::Context;
 use crate::program::HOST_WORD;
 use crate::protocol::{Call, Reply, Settings, receive, send};
-use crate::{Host, platform, unit};
+use crate::{Error, Host, platform, unit};
 
 /// Time for a host to start, and to reply.
-const PATIENCE: Duration = Duration::from_secs(5);
+const HOST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause between two attempts to reach a host that starts or stops.
 const LOOK_EVERY: Duration = Duration::from_millis(2);
 /// The file with the host's standard error.
@@ -22,12 +22,12 @@ impl Host {
     /// Calls the container engine with the rights that jobs and replicas have, and returns its name.
     ///
     /// # Errors
-    /// The message of its client.
-    pub async fn call_engine(&self, settings: Settings) -> Result<String, String> {
-        fleet_os::private::create_dir(&self.directory).map_err(|error| error.to_string())?;
+    /// If there is no engine, or its client fails.
+    pub async fn call_engine(&self, settings: Settings) -> Result<String, Error> {
+        fleet_os::private::create_dir(&self.directory).map_err(Error::Directory)?;
         let context = Context::new(&self.directory, settings);
         context.engine(&["ps", "--quiet"]).await?;
-        context.engine_name().await
+        Ok(context.engine_name().await?)
     }
 
     /// Makes it follow `orders`. If it does not run, it is started, unless it would have nothing to do.
@@ -45,7 +45,7 @@ impl Host {
         fleet_os::private::create_dir(&self.directory)?;
         let errors = self.directory.join(ERRORS_FILE);
         let mut child = self.start(std::fs::File::create(&errors)?).await?;
-        let deadline = tokio::time::Instant::now() + PATIENCE;
+        let deadline = tokio::time::Instant::now() + HOST_TIMEOUT;
         let mut has_exited = || child.as_mut().map_or(Ok(false), |child| child.try_wait().map(|end| end.is_some()));
         while !has_exited()? && tokio::time::Instant::now() < deadline {
             if let Some(reply) = self.call(&call).await? {
@@ -63,12 +63,13 @@ impl Host {
     /// Starts it in its unit, or else as a child that writes to `errors`.
     async fn start(&self, errors: std::fs::File) -> io::Result<Option<tokio::process::Child>> {
         let in_unit = if platform::is_in_node_unit() { Some(unit::start(&self.directory).await?) } else { None };
-        if in_unit == Some(Ok(())) {
+        if matches!(in_unit, Some(Ok(()))) {
             return Ok(None);
         }
 
+        let obstacle = in_unit.and_then(Result::err).map(|obstacle| obstacle.to_string());
         let mut arguments = vec![OsStr::new(HOST_WORD), self.directory.as_os_str()];
-        arguments.extend(in_unit.iter().filter_map(|started| started.as_ref().err()).map(OsStr::new));
+        arguments.extend(obstacle.iter().map(OsStr::new));
         platform::start_host(&arguments, errors).map(Some)
     }
 
@@ -98,6 +99,8 @@ impl Host {
             send(&mut stream, call).await?;
             receive(&mut stream).await.map(Some)
         };
-        tokio::time::timeout(PATIENCE, exchange).await.unwrap_or_else(|_| Err(io::Error::other("it does not reply")))
+        tokio::time::timeout(HOST_TIMEOUT, exchange)
+            .await
+            .unwrap_or_else(|_| Err(io::Error::other("it does not reply")))
     }
 }

@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use fleet_core::Digest;
-use fleet_effects::supervised::{Event, Start, Supervisor, explain_engine_failure};
+use fleet_effects::supervised::{Event, Start, Supervisor};
 use fleet_effects::{BaseEnvironment, Options};
 use fleet_service_spec::{ReplicaId, ServiceName};
 
-use crate::Settings;
+use crate::{ProgramError, Settings};
 
 /// Most bytes of a program's output that are kept.
 const OUTPUT_BYTES_MAX: usize = 16 << 10;
@@ -49,7 +49,7 @@ impl Context {
     }
 
     /// The name of its engine.
-    pub(crate) async fn engine_name(&self) -> Result<String, String> {
+    pub(crate) async fn engine_name(&self) -> Result<String, ProgramError> {
         let client = self.supervisor.engine(&[]).await?.command.concat();
         Ok(client.rsplit('/').next().unwrap_or_default().to_owned())
     }
@@ -67,8 +67,8 @@ impl Context {
     }
 
     /// Runs a program to its end, and returns its standard output. The error has its end and all its output.
-    pub(crate) async fn run(&self, start: Start) -> Result<String, String> {
-        let mut process = self.supervisor.start(start).await.map_err(|error| error.to_string())?;
+    pub(crate) async fn run(&self, start: Start) -> Result<String, ProgramError> {
+        let mut process = self.supervisor.start(start).await.map_err(ProgramError::Start)?;
         let mut texts = [String::new(), String::new()];
         loop {
             match process.next().await {
@@ -84,14 +84,15 @@ impl Context {
                     }
                     let end = exit.code.map_or(exit.reason, |code| format!("exit code {code}"));
                     let output = format!("{} {}", stderr.trim(), stdout.trim());
-                    return Err(if output.trim().is_empty() { end } else { format!("{end}: {}", output.trim()) });
+                    return Err(ProgramError::Failed { end, output: output.trim().to_owned() });
                 }
             }
         }
     }
 
     /// Runs the client of the container engine.
-    pub(crate) async fn engine(&self, arguments: &[&str]) -> Result<String, String> {
-        self.run(self.supervisor.engine(arguments).await?).await.map_err(|output| explain_engine_failure(&output))
+    pub(crate) async fn engine(&self, arguments: &[&str]) -> Result<String, ProgramError> {
+        let start = self.supervisor.engine(arguments).await?;
+        self.run(start).await.map_err(|cause| ProgramError::Client { cause: Box::new(cause) })
     }
 }

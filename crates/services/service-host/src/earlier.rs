@@ -12,7 +12,7 @@ use serde::Deserialize;
 
 use crate::context::Context;
 use crate::storage::{Memory, Place, Volumes};
-use crate::{Adoptee, Host, Settings, volumes};
+use crate::{Adoptee, Error, Host, ProgramError, Settings, volumes};
 
 /// Makes an engine print a [`Description`].
 const DESCRIPTION_FORMAT: &str = r#"{"service": {{json (index .Config.Labels "fleet.service")}}, "image": {{json .Image}}, "mounts": {{json .Mounts}} }"#;
@@ -34,9 +34,9 @@ struct Mounted {
 }
 
 impl Description {
-    async fn read(engine: &Context, container: &str) -> Result<Self, String> {
+    async fn read(engine: &Context, container: &str) -> Result<Self, Error> {
         let text = engine.engine(&["container", "inspect", "--format", DESCRIPTION_FORMAT, container]).await?;
-        serde_json::from_str(&text).map_err(|error| format!("cannot read the description of {container}: {error}"))
+        serde_json::from_str(&text).map_err(|cause| Error::Description { container: container.to_owned(), cause })
     }
 
     fn anonymous_volumes(&self) -> Volumes {
@@ -50,8 +50,8 @@ impl Host {
     /// Adopts the anonymous volumes of those `adoptees` that have a container. The host may stop afterwards.
     ///
     /// # Errors
-    /// The message of the engine, or of the file system.
-    pub async fn adopt_volumes(&self, settings: Settings, adoptees: &[Adoptee]) -> Result<(), String> {
+    /// If an engine or the disk fails.
+    pub async fn adopt_volumes(&self, settings: Settings, adoptees: &[Adoptee]) -> Result<(), Error> {
         let context = Context::new(self.directory(), settings);
         let name_of = |adoptee: &Adoptee| context.container_name(adoptee.replica, &adoptee.service);
         let names: BTreeSet<String> = adoptees.iter().map(name_of).collect();
@@ -84,12 +84,12 @@ impl Host {
         if failures.is_empty() || !adoptees.iter().any(is_missing) {
             return Ok(());
         }
-        Err(Vec::from_iter(failures.iter().map(|(engine, error)| format!("{engine}: {error}"))).join("; "))
+        Err(Error::Engines(failures.into_iter().collect()))
     }
 }
 
 /// Holds and records the anonymous volumes of `container`.
-async fn adopt(engine: &Context, container: &str, description: &Description, adoptee: &Adoptee) -> Result<(), String> {
+async fn adopt(engine: &Context, container: &str, description: &Description, adoptee: &Adoptee) -> Result<(), Error> {
     let empty =
         || Place { service: adoptee.service_key.clone(), is_temporary: adoptee.is_temporary, ..Place::default() };
     let mut place = Memory::read(&engine.directory)?.places.remove(&adoptee.replica).unwrap_or_else(empty);
@@ -103,7 +103,8 @@ async fn adopt(engine: &Context, container: &str, description: &Description, ado
     for earlier in place.holder.iter().chain([&holder]) {
         let _missing = engine.engine(&["rm", "--force", earlier]).await;
     }
-    let mut create = engine.supervisor.engine(&["create", "--pull=never", "--name", &holder]).await?;
+    let create = engine.supervisor.engine(&["create", "--pull=never", "--name", &holder]).await;
+    let mut create = create.map_err(ProgramError::NoEngine)?;
     create.command.extend(volumes::options(&place.volumes).chain([description.image.clone(), "true".to_owned()]));
     engine.run(create).await?;
 
@@ -111,5 +112,6 @@ async fn adopt(engine: &Context, container: &str, description: &Description, ado
     Memory::change(&engine.directory, |memory| {
         memory.engines.extend(place.volumes.values().map(|name| (name.clone(), engine_name.clone())));
         memory.places.insert(adoptee.replica, Place { holder: Some(holder), ..place });
-    })
+    })?;
+    Ok(())
 }

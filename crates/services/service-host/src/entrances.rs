@@ -1,6 +1,7 @@
 //! The gateway, through which other nodes reach the replicas of this host.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -10,7 +11,7 @@ use fleet_service_spec::host::{Orders, Peers, ReplicaStatus};
 use tokio::sync::watch;
 
 use crate::platform::Reservation;
-use crate::ports::{self, own_backend};
+use crate::ports::{self, NoFreePort, own_backend};
 use crate::{Settings, peers};
 
 /// The port of a gateway, unless that is taken.
@@ -45,15 +46,15 @@ impl Entrances {
             }
         }
 
-        self.problem = self.open_gateway(orders).err();
+        self.problem = self.open_gateway(orders).err().map(|error| error.to_string());
         self.gateway.iter().for_each(|(gateway, ..)| gateway.set(destinations.clone()));
         destinations
     }
 
-    fn open_gateway(&mut self, orders: &Orders) -> Result<(), String> {
+    fn open_gateway(&mut self, orders: &Orders) -> Result<(), GatewayError> {
         let Some(wanted) = &orders.peers else { return Ok(()) };
         if self.peers.as_ref() != Some(wanted) {
-            let tls = peers::tls(wanted).map_err(|error| format!("cannot {}", fleet_core::error::chain(&error)))?;
+            let tls = peers::tls(wanted).map_err(|error| GatewayError::Tls(Box::new(error)))?;
             self.tls.send_replace(Some(Arc::new(tls)));
             self.peers = Some(wanted.clone());
         }
@@ -67,8 +68,19 @@ impl Entrances {
         let (port, reservation) = ports::reserve(Some(orders.gateway_port.unwrap_or(GATEWAY_PORT)).filter(is_free))?;
         let address = SocketAddr::new(wanted.listen, port);
         let gateway = Gateway::start(address, self.tls.subscribe());
-        self.gateway =
-            Some((gateway.map_err(|error| format!("cannot listen on {address}: {error}"))?, address, reservation));
+        let gateway = gateway.map_err(|cause| GatewayError::Listen { address, cause })?;
+        self.gateway = Some((gateway, address, reservation));
         Ok(())
     }
+}
+
+/// Why the gateway is closed.
+#[derive(Debug, thiserror::Error)]
+enum GatewayError {
+    #[error("cannot {}", fleet_core::error::chain(.0))]
+    Tls(Box<fleet_core::Error>),
+    #[error(transparent)]
+    Port(#[from] NoFreePort),
+    #[error("cannot listen on {address}: {cause}")]
+    Listen { address: SocketAddr, cause: io::Error },
 }

@@ -4,8 +4,8 @@
 //! image that somebody else has put there.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::path::PathBuf;
+use std::{fs, io};
 
 use fleet_core::Digest;
 use fleet_service_spec::host::Order;
@@ -14,13 +14,37 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use crate::context::Context;
-use crate::{Host, Settings};
+use crate::{Host, ProgramError, Settings};
 
 /// The extension of the files that mark a name as pulled by this host.
 const PULLED: &str = "pulled";
 
 /// Held while the tags of an image change. podman loses one of two tags that are added at the same time.
 static TAGGING: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+
+/// Why the image of a version is not available.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ImageError {
+    #[error(transparent)]
+    Engine(#[from] ProgramError),
+    #[error("its configuration cannot be read: {0}")]
+    Configuration(serde_json::Error),
+    #[error("its health check cannot be read: {0}")]
+    HealthCheck(serde_json::Error),
+    #[error("cannot use the image {name}: {cause}")]
+    Unusable { name: String, cause: Box<ImageError> },
+    #[error("cannot pull {reference}{}: {cause}", login_advice(.cause))]
+    Pull { reference: String, cause: ProgramError },
+    #[error("cannot tag {name}: {cause}")]
+    Tag { name: String, cause: ProgramError },
+    #[error("cannot record the image {name}: {cause}")]
+    Record { name: String, cause: io::Error },
+    #[error(
+        "{name} is the image {found} on this node, but this version has {wanted}; copy that image to the \
+         node, or use a registry"
+    )]
+    Different { name: String, found: String, wanted: String },
+}
 
 /// The image of a version.
 pub(crate) struct Image {
@@ -76,13 +100,13 @@ fn pulled_file(context: &Context, name: &str) -> PathBuf {
 type Names = Option<BTreeMap<String, IgnoredAny>>;
 
 /// The declarations of the image `name`; an error if it is missing.
-async fn inspect(context: &Context, name: &str) -> Result<Declarations, String> {
+async fn inspect(context: &Context, name: &str) -> Result<Declarations, ImageError> {
     // The whole configuration may be longer than the output that is kept.
     let format = "[{{json .Config.ExposedPorts}}, {{json .Config.Volumes}}, {{json .ID}}, {{json .RepoDigests}}, \
                   {{json .Architecture}}]";
     let text = context.engine(&["image", "inspect", "--format", format, name]).await?;
     let (ports, volumes, id, digests, architecture): (Names, Names, String, Option<Vec<String>>, String) =
-        serde_json::from_str(&text).map_err(|error| format!("its configuration cannot be read: {error}"))?;
+        serde_json::from_str(&text).map_err(ImageError::Configuration)?;
 
     let [ports, volumes] = [ports, volumes].map(|set| set.unwrap_or_default().into_keys());
     let digests = digests.unwrap_or_default();
@@ -120,14 +144,13 @@ struct Healthcheck {
 }
 
 /// The check of the image `name`, unless it has none or switches it off.
-async fn check(context: &Context, name: &str) -> Result<Option<(Probe, CheckTimes)>, String> {
+async fn check(context: &Context, name: &str) -> Result<Option<(Probe, CheckTimes)>, ImageError> {
     let text = match context.engine(&["image", "inspect", "--format", "{{json .Config.Healthcheck}}", name]).await {
         Ok(text) => text,
         // podman has it in another place.
         Err(_) => context.engine(&["image", "inspect", "--format", "{{json .HealthCheck}}", name]).await?,
     };
-    let found: Option<Healthcheck> =
-        serde_json::from_str(&text).map_err(|error| format!("its health check cannot be read: {error}"))?;
+    let found: Option<Healthcheck> = serde_json::from_str(&text).map_err(ImageError::HealthCheck)?;
 
     let Healthcheck { test, interval, timeout, retries, start_period } = found.unwrap_or_default();
     let [interval_ms, timeout_ms, start_period_ms] = [interval, timeout, start_period].map(|time| time / 1_000_000);
@@ -136,7 +159,7 @@ async fn check(context: &Context, name: &str) -> Result<Option<(Probe, CheckTime
 }
 
 /// Fetches the image of the version of `order`, unless this host has it.
-pub(crate) async fn fetch(context: &Context, order: &Order, container: &Container) -> Result<Image, String> {
+pub(crate) async fn fetch(context: &Context, order: &Order, container: &Container) -> Result<Image, ImageError> {
     let tag = tag(context, &order.image_key);
     let record = folder(context).join(&order.image_key);
     if record.exists()
@@ -147,25 +170,29 @@ pub(crate) async fn fetch(context: &Context, order: &Order, container: &Containe
     }
 
     let name = &container.image;
-    fs::create_dir_all(folder(context)).map_err(|error| unwritten(name, &error))?;
+    fs::create_dir_all(folder(context)).map_err(|error| unwritten(name, error))?;
     let (declares, remark) = match &order.image {
         Some(wanted) => (recorded(context, container, wanted).await?, None),
         None => named(context, container).await?,
     };
 
-    fs::write(record, name).map_err(|error| unwritten(name, &error))?;
+    fs::write(record, name).map_err(|error| unwritten(name, error))?;
     let _tagging = TAGGING.lock().await;
     let tagged = context.engine(&["tag", &declares.identity.id, &tag]).await;
-    tagged.map_err(|error| format!("cannot tag {name}: {error}"))?;
+    tagged.map_err(|cause| ImageError::Tag { name: name.clone(), cause })?;
     Ok(Image { tag, declares, remark })
 }
 
-fn unwritten(name: &str, error: &std::io::Error) -> String {
-    format!("cannot record the image {name}: {error}")
+fn unwritten(name: &str, cause: io::Error) -> ImageError {
+    ImageError::Record { name: name.to_owned(), cause }
+}
+
+fn unusable(name: &str, cause: ImageError) -> ImageError {
+    ImageError::Unusable { name: name.to_owned(), cause: Box::new(cause) }
 }
 
 /// The image that the name in `container` means here, and what people should know about its origin.
-async fn named(context: &Context, container: &Container) -> Result<(Declarations, Option<String>), String> {
+async fn named(context: &Context, container: &Container) -> Result<(Declarations, Option<String>), ImageError> {
     let name = container.image.as_str();
     let mut found = inspect(context, name).await;
     let mut remark = None;
@@ -173,7 +200,7 @@ async fn named(context: &Context, container: &Container) -> Result<(Declarations
         match pull(context, container, name).await {
             Ok(()) => {
                 if found.is_err() {
-                    fs::write(pulled_file(context, name), name).map_err(|error| unwritten(name, &error))?;
+                    fs::write(pulled_file(context, name), name).map_err(|error| unwritten(name, error))?;
                 }
                 found = inspect(context, name).await;
             }
@@ -183,11 +210,15 @@ async fn named(context: &Context, container: &Container) -> Result<(Declarations
             Err(error) => return Err(error),
         }
     }
-    Ok((found.map_err(|error| format!("cannot use the image {name}: {error}"))?, remark))
+    Ok((found.map_err(|error| unusable(name, error))?, remark))
 }
 
 /// The `wanted` image, which the site has recorded for the name in `container`.
-async fn recorded(context: &Context, container: &Container, wanted: &ImageIdentity) -> Result<Declarations, String> {
+async fn recorded(
+    context: &Context,
+    container: &Container,
+    wanted: &ImageIdentity,
+) -> Result<Declarations, ImageError> {
     if let Ok(found) = inspect(context, &wanted.id).await {
         return Ok(found);
     }
@@ -198,32 +229,30 @@ async fn recorded(context: &Context, container: &Container, wanted: &ImageIdenti
 
     if let Some(digest) = wanted.digest.as_ref().filter(|_| container.pulls != Some(false)) {
         pull(context, container, digest).await?;
-        return inspect(context, digest).await.map_err(|error| format!("cannot use the image {digest}: {error}"));
+        return inspect(context, digest).await.map_err(|error| unusable(digest, error));
     }
-    Err(format!(
-        "{} is the image {} on this node, but this version has {}; copy that image to the node, or use a registry",
-        container.image,
-        by_name?.identity.short_id(),
-        wanted.short_id()
-    ))
+    Err(ImageError::Different {
+        name: container.image.clone(),
+        found: by_name?.identity.short_id().to_owned(),
+        wanted: wanted.short_id().to_owned(),
+    })
 }
 
 /// Pulls `reference` for `container`.
-async fn pull(context: &Context, container: &Container, reference: &str) -> Result<(), String> {
+async fn pull(context: &Context, container: &Container, reference: &str) -> Result<(), ImageError> {
     let platform = container.options.iter().map(String::as_str).filter(|option| option.starts_with("--platform="));
     let arguments: Vec<&str> = ["pull", "--quiet"].into_iter().chain(platform).chain([reference]).collect();
-    let Err(error) = context.engine(&arguments).await else { return Ok(()) };
+    let pulled = context.engine(&arguments).await;
+    pulled.map(drop).map_err(|cause| ImageError::Pull { reference: reference.to_owned(), cause })
+}
 
-    let lower = error.to_lowercase();
+/// Advice for a pull that has failed with `error`, if the output of the engine tells of a refusal. Otherwise empty.
+fn login_advice(error: &ProgramError) -> &'static str {
+    let lower = error.to_string().to_lowercase();
     let is_refused = ["unauthorized", "authentication", "basic auth", "access denied", "denied:"]
         .iter()
         .any(|word| lower.contains(word));
-    let advice = if is_refused {
-        " (a private registry needs `docker login` on each node, as the user of its replicas)"
-    } else {
-        ""
-    };
-    Err(format!("cannot pull {reference}{advice}: {error}"))
+    if is_refused { " (a private registry needs `docker login` on each node, as the user of its replicas)" } else { "" }
 }
 
 /// The recorded versions, with the names of their images.

@@ -1,11 +1,12 @@
 //! Turns the order for a replica into the programs that run it and check it.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;
 
 use fleet_effects::Limits;
-use fleet_effects::supervised::Start;
+use fleet_effects::supervised::{NoEngine, Start};
 use fleet_service_spec::host::{Addresses, Order};
 use fleet_service_spec::routes::Backend;
 use fleet_service_spec::{Container, Probe, Program, ReplicaId, Source, TEMPLATES, address_variable};
@@ -19,6 +20,19 @@ use crate::{folder, volumes};
 
 /// The services of a replica's namespace by name.
 pub(crate) type Names = BTreeMap<String, Addresses>;
+
+/// Why the programs of a run cannot be prepared.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum LaunchError {
+    #[error(transparent)]
+    NoEngine(#[from] NoEngine),
+    #[error("it has no image")]
+    NoImage,
+    #[error("its files cannot be prepared in {}: {cause}", .folder.display())]
+    Files { folder: PathBuf, cause: io::Error },
+    #[error("its hosts file cannot be written: {0}")]
+    Hosts(io::Error),
+}
 
 /// One run of one replica.
 pub(crate) struct Launch<'a> {
@@ -40,15 +54,15 @@ impl Launch<'_> {
     }
 
     /// Creates its folder, and returns its start and its check.
-    pub(crate) async fn prepare(&self, image: Option<&Image>, probe: &Probe) -> Result<(Start, Trial), String> {
+    pub(crate) async fn prepare(&self, image: Option<&Image>, probe: &Probe) -> Result<(Start, Trial), LaunchError> {
         let spec = &self.order.spec;
         let files = folder::create(self.context, self.id, self.order)
-            .map_err(|error| format!("its files cannot be prepared in {}: {error}", self.context.files().display()))?;
+            .map_err(|cause| LaunchError::Files { folder: self.context.files(), cause })?;
         let limits = Limits { millicores: spec.limits.millicores, memory_bytes: spec.limits.memory_bytes };
         let mut start = match (&spec.program, image) {
             (Program::Container(container), Some(image)) => self.container(container, image, &files, limits).await?,
             (Program::Process { command }, _) => Start { limits, ..self.process(command) },
-            (Program::Container(_), None) => return Err("it has no image".to_owned()),
+            (Program::Container(_), None) => return Err(LaunchError::NoImage),
         };
         (start.lease_end, start.secrets) = (self.order.lease_end, self.order.secrets.0.values().cloned().collect());
         let trial = match (probe, spec.container()) {
@@ -143,7 +157,7 @@ impl Launch<'_> {
         image: &Image,
         files: &[(PathBuf, String)],
         limits: Limits,
-    ) -> Result<Start, String> {
+    ) -> Result<Start, LaunchError> {
         let (spec, name) = (&self.order.spec, self.container_name());
         // Without `--stop-timeout`, the removal by podman lets a container run for 10 s after its lease.
         let mut start =
@@ -198,7 +212,7 @@ impl Launch<'_> {
     }
 
     /// Writes the names that its container knows, and returns the file.
-    pub(crate) fn write_hosts(&self) -> Result<PathBuf, String> {
+    pub(crate) fn write_hosts(&self) -> Result<PathBuf, LaunchError> {
         let Some(container) = self.order.spec.container() else { return Ok(PathBuf::new()) };
         let hostname = self.hostname(container);
         // The engine chooses the address at the start. Until it is known, a server that listens on its own name listens on all.
@@ -213,8 +227,7 @@ impl Launch<'_> {
             text += &format!("{address} {short} {long} tasks.{name} tasks.{long}\n");
         }
         text += &format!("{own} {hostname}\n");
-        folder::write_hosts(self.context, self.id, &text)
-            .map_err(|error| format!("its hosts file cannot be written: {error}"))
+        folder::write_hosts(self.context, self.id, &text).map_err(LaunchError::Hosts)
     }
 }
 

@@ -23,6 +23,7 @@ mod context;
 mod earlier;
 #[cfg(unix)]
 mod entrances;
+mod error;
 #[cfg(unix)]
 mod folder;
 #[cfg(unix)]
@@ -64,6 +65,7 @@ use fleet_service_spec::{ReplicaId, ServiceName};
 
 #[cfg(windows)]
 pub use absent::main;
+pub use error::{Error, ProgramError, StorageError};
 #[cfg(unix)]
 pub use program::main;
 pub use protocol::Settings;

@@ -13,8 +13,13 @@ use crate::platform::{self, Reservation};
 /// They are below those that the kernel gives to outgoing connections.
 const PORTS: std::ops::Range<u16> = 10_000..20_000;
 
+/// All [`PORTS`] are in use.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("its node has no free port")]
+pub(crate) struct NoFreePort;
+
 /// Reserves a free port, if possible the `preferred` one.
-pub(crate) fn reserve(preferred: Option<u16>) -> Result<(u16, Reservation), String> {
+pub(crate) fn reserve(preferred: Option<u16>) -> Result<(u16, Reservation), NoFreePort> {
     let take = |port: u16| {
         let reservation = platform::reserve(port).ok()?;
         TcpListener::bind((Ipv4Addr::UNSPECIFIED, port)).ok().map(|_| (port, reservation))
@@ -22,7 +27,7 @@ pub(crate) fn reserve(preferred: Option<u16>) -> Result<(u16, Reservation), Stri
     // A random start makes it unlikely that a stale route of another node leads to the next replica.
     let first = SystemClock.boot_now().0.subsec_nanos() as usize % PORTS.len();
     let mut candidates = preferred.into_iter().chain(PORTS.cycle().skip(first).take(PORTS.len()));
-    candidates.find_map(take).ok_or_else(|| "its node has no free port".to_owned())
+    candidates.find_map(take).ok_or(NoFreePort)
 }
 
 /// The ports of a replica.
@@ -39,7 +44,7 @@ impl Ports {
         &mut self,
         targets: impl Iterator<Item = u16>,
         before: &BTreeMap<u16, u16>,
-    ) -> Result<(), String> {
+    ) -> Result<(), NoFreePort> {
         for target in targets {
             if let Entry::Vacant(number) = self.numbers.entry(target) {
                 let (port, reservation) = reserve(before.get(&target).copied())?;

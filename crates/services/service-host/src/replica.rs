@@ -3,6 +3,7 @@
 mod output;
 mod run;
 
+use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,12 +16,13 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
 use crate::context::Context;
-use crate::images::{self, Image};
-use crate::launch::{Launch, Names};
-use crate::ports::Ports;
+use crate::images::{self, Image, ImageError};
+use crate::launch::{Launch, LaunchError, Names};
+use crate::ports::{NoFreePort, Ports};
 use crate::storage::Volumes;
 use crate::vitals::{backoff, check_of};
-use crate::{folder, locations, logs, volumes};
+use crate::volumes::VolumeError;
+use crate::{StorageError, folder, locations, logs, volumes};
 use output::Output;
 use run::Run;
 
@@ -143,7 +145,7 @@ impl Runner {
 
     fn rewrite_hosts(&mut self, order: &Order, names: &Names) {
         if let Err(problem) = self.launch(order, names).write_hosts() {
-            self.output.remark(&problem);
+            self.output.remark(&problem.to_string());
         }
     }
 
@@ -189,13 +191,13 @@ impl Runner {
         let duty = self.duty.clone();
         let started = match unless_stopped(&duty, self.prepare()).await {
             Some(Ok(image)) => self.start(image).await,
-            Some(Err(reason)) => Err(reason),
+            Some(Err(error)) => Err(error),
             None => return End::Stopped,
         };
         let end = match started {
             Ok(Some(run)) => run.watch(self).await,
             Ok(None) => End::Stopped,
-            Err(reason) => End::Failed(Failure { reason, ..Failure::default() }),
+            Err(error) => End::Failed(Failure { reason: error.to_string(), ..Failure::default() }),
         };
         self.address = None;
         self.update(|status| {
@@ -208,22 +210,22 @@ impl Runner {
     }
 
     /// Waits until it can reach its data, and returns its order. From then on it uses the engine that has this data.
-    async fn locate_data(&mut self) -> Result<Order, String> {
+    async fn locate_data(&mut self) -> Result<Order, StartError> {
         loop {
-            let order = self.order().ok_or("it was stopped")?;
+            let order = self.order().ok_or(StartError::Stopped)?;
             match volumes::locate(&self.context, &order).await {
                 Ok(context) => {
                     self.context = context;
                     return Ok(order);
                 }
-                Err(obstacle) => self.set(Health::Pending, &obstacle),
+                Err(obstacle) => self.set(Health::Pending, &obstacle.to_string()),
             }
             tokio::time::sleep(LOCATE_EVERY).await;
         }
     }
 
     /// Fetches its image, and reserves its ports.
-    async fn equip(&mut self, order: &Order) -> Result<Option<Image>, String> {
+    async fn equip(&mut self, order: &Order) -> Result<Option<Image>, StartError> {
         let mut image = None;
         if let Some(container) = order.spec.container() {
             self.update(|status| status.detail = format!("fetching {}", container.image));
@@ -243,13 +245,13 @@ impl Runner {
     }
 
     /// Finds its data, fetches its image, reserves its ports, and waits until it may start.
-    async fn prepare(&mut self) -> Result<Option<Image>, String> {
+    async fn prepare(&mut self) -> Result<Option<Image>, StartError> {
         let order = self.locate_data().await?;
         let mut image = self.equip(&order).await?;
         let mut fetched_for = order.image;
         loop {
             let order =
-                self.duty.borrow_and_update().as_ref().map(|(order, _)| order.clone()).ok_or("it was stopped")?;
+                self.duty.borrow_and_update().as_ref().map(|(order, _)| order.clone()).ok_or(StartError::Stopped)?;
             if order.image != fetched_for
                 && image.as_ref().zip(order.image.as_ref()).is_some_and(|(own, wanted)| !own.meets(wanted))
             {
@@ -266,11 +268,11 @@ impl Runner {
                 }
                 None => return Ok(image),
             }
-            self.duty.changed().await.map_err(|_| "it was stopped")?;
+            self.duty.changed().await.map_err(|_| StartError::Stopped)?;
         }
     }
 
-    async fn start(&mut self, image: Option<Image>) -> Result<Option<Run>, String> {
+    async fn start(&mut self, image: Option<Image>) -> Result<Option<Run>, StartError> {
         let Some((order, names)) = self.duty.borrow_and_update().clone() else { return Ok(None) };
         // This is the first access to its folders, so a share that hangs blocks neither the host nor a stop.
         let spec = Arc::clone(&order.spec);
@@ -292,17 +294,37 @@ impl Runner {
             volumes::record_use(&self.context, &order)?;
         }
         // The preparation has a better error for a missing folder.
-        let written = located.map_err(|error| format!("its folders cannot be located: {error}"))?;
+        let written = located.map_err(StartError::Locations)?;
         self.update(|status| status.locations = written);
 
         let container = start.container.clone();
-        let process =
-            self.context.supervisor.start(start).await.map_err(|error| format!("it cannot be started: {error}"))?;
+        let process = self.context.supervisor.start(start).await.map_err(StartError::Guard)?;
         self.output.begin();
         self.output.remark(&format!("Starting version {}.", order.version));
         self.set(Health::Starting, "");
         Ok(Some(Run::new(process, container, (order, names), check, trial)))
     }
+}
+
+/// Why a run does not begin.
+#[derive(Debug, thiserror::Error)]
+enum StartError {
+    #[error("it was stopped")]
+    Stopped,
+    #[error(transparent)]
+    Image(#[from] ImageError),
+    #[error(transparent)]
+    Volume(#[from] VolumeError),
+    #[error(transparent)]
+    Storage(#[from] StorageError),
+    #[error(transparent)]
+    Port(#[from] NoFreePort),
+    #[error(transparent)]
+    Launch(#[from] LaunchError),
+    #[error("its folders cannot be located: {0}")]
+    Locations(io::Error),
+    #[error("it cannot be started: {0}")]
+    Guard(io::Error),
 }
 
 /// The result of `work`, or `None` as soon as the replica must stop.

@@ -24,7 +24,7 @@ use crate::protocol::{Call, Reply, receive, send};
 use crate::replica::{Duty, Runner};
 use crate::sampling::Sampler;
 use crate::storage::Memory;
-use crate::{Settings, folder, images, logs, volumes};
+use crate::{ProgramError, Settings, folder, images, logs, volumes};
 
 const TICK: Duration = Duration::from_secs(1);
 const SAMPLE_EVERY: Duration = Duration::from_secs(2);
@@ -196,7 +196,7 @@ impl Serving {
     async fn follow(&mut self, orders: Orders) {
         let has_containers = |orders: &Orders| orders.replicas.values().any(|order| order.spec.container().is_some());
         if has_containers(&orders) && !has_containers(&self.orders) {
-            self.network_problem = self.add_network().await.err();
+            self.network_problem = self.add_network().await.err().map(|error| error.to_string());
         }
         self.is_untidy |= orders.kept_images != self.orders.kept_images;
         self.orders = orders;
@@ -205,11 +205,12 @@ impl Serving {
 
     /// Records which anonymous volumes are free. Without that record, a successor would begin with empty ones.
     fn note_left_places(&mut self) {
-        self.storage_problem = Memory::change(&self.context.directory, |memory| memory.follow(&self.orders)).err();
+        let noted = Memory::change(&self.context.directory, |memory| memory.follow(&self.orders));
+        self.storage_problem = noted.err().map(|error| error.to_string());
     }
 
     /// Makes the addresses of services in containers local addresses of this machine.
-    async fn add_network(&self) -> Result<(), String> {
+    async fn add_network(&self) -> Result<(), NoRoute> {
         if TcpListener::bind((container_address(1), 0)).is_ok() {
             return Ok(());
         }
@@ -219,7 +220,7 @@ impl Serving {
         // It needs the rights of the node, not those of the replicas.
         let context = Context::new(&self.context.directory, Settings { user: None, ..self.context.settings.clone() });
         let added = context.run(Start { command, environment, ..Start::default() }).await;
-        added.map(drop).map_err(|error| format!("needs `{line}` as root ({error})"))
+        added.map(drop).map_err(|cause| NoRoute { line, cause })
     }
 
     /// Stops all replicas, but keeps their images and logs.
@@ -391,4 +392,14 @@ async fn sample(roots: watch::Receiver<BTreeMap<ReplicaId, i32>>, samples: watch
         samples.send_replace(measured);
         sampler = next;
     }
+}
+
+/// The route to the addresses of services in containers cannot be added.
+#[derive(Debug, thiserror::Error)]
+#[error("needs `{line}` as root ({cause})")]
+struct NoRoute {
+    /// The command that adds it.
+    line: String,
+    /// How that has failed.
+    cause: ProgramError,
 }

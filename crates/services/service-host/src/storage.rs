@@ -12,6 +12,8 @@ use fleet_service_spec::host::{Order, Orders};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
+use crate::StorageError;
+
 const FILE: &str = "storage.json";
 
 /// Held from the read of the file to its replacement. Only one process changes it: the host, or the node for an earlier host.
@@ -57,25 +59,27 @@ impl Place {
 
 impl Memory {
     /// That of the host with `directory`.
-    pub(crate) fn read(directory: &Path) -> Result<Self, String> {
+    pub(crate) fn read(directory: &Path) -> Result<Self, StorageError> {
         let path = directory.join(FILE);
         let read = match std::fs::read(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Self::default()),
             read => read.and_then(|json| Ok(serde_json::from_slice(&json)?)),
         };
-        read.map_err(|error| format!("cannot read {}: {error}", path.display()))
+        read.map_err(|cause| StorageError::Read { path, cause })
     }
 
     /// Applies `change`, and stores the result durably.
-    pub(crate) fn change<T>(directory: &Path, change: impl FnOnce(&mut Self) -> T) -> Result<T, String> {
+    pub(crate) fn change<T>(directory: &Path, change: impl FnOnce(&mut Self) -> T) -> Result<T, StorageError> {
         let _changing = CHANGING.lock();
         let before = Self::read(directory)?;
         let mut memory = before.clone();
         let result = change(&mut memory);
         if memory != before {
-            memory
-                .write(directory)
-                .map_err(|error| format!("cannot write {FILE} in {}: {error}", directory.display()))?;
+            memory.write(directory).map_err(|cause| StorageError::Write {
+                file: FILE,
+                directory: directory.to_owned(),
+                cause,
+            })?;
         }
         Ok(result)
     }

@@ -15,7 +15,7 @@ use crate::protocol::{receive, send};
 /// The socket in `fleet-services.socket`.
 const SOCKET: &str = "/run/fleet-services.sock";
 /// The time for systemd to start the unit. It first waits for the container engine.
-const PATIENCE: Duration = Duration::from_secs(120);
+const UNIT_START_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// What a process may do.
 #[derive(Debug, Serialize, Deserialize)]
@@ -34,17 +34,28 @@ impl Rights {
     }
 }
 
+/// Why a host cannot run in its unit.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum UnitObstacle {
+    #[error("fleet-services.socket does not accept its connection ({0})")]
+    Connect(io::Error),
+    #[error("fleet-services.service does not start")]
+    NoStart,
+    #[error("fleet-services.service lacks the user, a group or a capability of fleetd.service")]
+    FewerRights,
+}
+
 /// Has systemd start the host of `directory`. The inner error says why the node must do that itself.
-pub(crate) async fn start(directory: &Path) -> io::Result<Result<(), String>> {
+pub(crate) async fn start(directory: &Path) -> io::Result<Result<(), UnitObstacle>> {
     let mut stream = match platform::UnixStream::connect(SOCKET).await {
         Ok(stream) => stream,
-        Err(error) => return Ok(Err(format!("fleet-services.socket does not accept its connection ({error})"))),
+        Err(error) => return Ok(Err(UnitObstacle::Connect(error))),
     };
-    let Ok(Ok(rights)) = tokio::time::timeout(PATIENCE, receive::<Rights>(&mut stream)).await else {
-        return Ok(Err("fleet-services.service does not start".to_owned()));
+    let Ok(Ok(rights)) = tokio::time::timeout(UNIT_START_TIMEOUT, receive::<Rights>(&mut stream)).await else {
+        return Ok(Err(UnitObstacle::NoStart));
     };
     if !rights.cover(&platform::rights()?) {
-        return Ok(Err("fleet-services.service lacks the user, a group or a capability of fleetd.service".to_owned()));
+        return Ok(Err(UnitObstacle::FewerRights));
     }
     send(&mut stream, &directory).await.map(Ok)
 }
@@ -52,7 +63,7 @@ pub(crate) async fn start(directory: &Path) -> io::Result<Result<(), String>> {
 /// The directory for the host that systemd has just started; `None` if the node does not want it.
 pub(crate) fn accept() -> io::Result<Option<PathBuf>> {
     let (mut stream, _) = platform::listener_on_input()?.accept()?;
-    stream.set_read_timeout(Some(PATIENCE))?;
+    stream.set_read_timeout(Some(UNIT_START_TIMEOUT))?;
     let rights = serde_json::to_string(&platform::rights()?)?;
 
     let mut line = String::new();

@@ -2,6 +2,8 @@
 //! that has had data, in the engine that [its node remembers](crate::storage).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use fleet_core::Digest;
@@ -9,14 +11,41 @@ use fleet_service_spec::host::{Order, Orders};
 use fleet_service_spec::{Driver, ReplicaId, Source, Spec};
 
 use crate::context::Context;
-use crate::folder;
 use crate::images::Image;
 use crate::storage::{Memory, Place, Volumes};
+use crate::{ProgramError, StorageError, folder};
 
 /// The start of the name of each volume that a host creates.
 pub(crate) const PREFIX: &str = "fleet-";
 /// The label of a volume with a digest of its driver. Engines report the driver itself in different forms.
 const DRIVER_LABEL: &str = "fleet.driver";
+
+/// Why a replica cannot have its volumes.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum VolumeError {
+    #[error(transparent)]
+    Engine(#[from] ProgramError),
+    #[error(transparent)]
+    Storage(#[from] StorageError),
+    #[error("its labels cannot be read: {0}")]
+    Labels(serde_json::Error),
+    #[error("{}: {cause}", .path.display())]
+    Folder { path: PathBuf, cause: io::Error },
+    #[error("cannot create the volume {name}: {cause}")]
+    Create { name: String, cause: ProgramError },
+    #[error(
+        "the volume {0} was created with another `driver` or other `driver_opts`; for a new volume without \
+         its local data, give it another name in the file"
+    )]
+    OtherDriver(String),
+    #[error(
+        "the volume `{volume}` had data, and is missing; restore it, or begin empty after `service remove \
+         --forget-volumes` ({cause})"
+    )]
+    Missing { volume: String, cause: Box<VolumeError> },
+    #[error("waiting for {name}, which has its volumes: {cause}")]
+    AwaitedEngine { name: String, cause: ProgramError },
+}
 
 fn short_digest(text: &str) -> String {
     Digest::of(text.as_bytes()).to_string()[..8].to_owned()
@@ -34,10 +63,9 @@ pub(crate) fn options(volumes: &Volumes) -> impl Iterator<Item = String> {
 }
 
 /// The [`DRIVER_LABEL`] of the volume `name`; an error if that volume is missing.
-async fn inspect(context: &Context, name: &str) -> Result<Option<String>, String> {
+async fn inspect(context: &Context, name: &str) -> Result<Option<String>, VolumeError> {
     let text = context.engine(&["volume", "inspect", "--format", "{{json .Labels}}", name]).await?;
-    let labels: Option<BTreeMap<String, String>> =
-        serde_json::from_str(&text).map_err(|error| format!("its labels cannot be read: {error}"))?;
+    let labels: Option<BTreeMap<String, String>> = serde_json::from_str(&text).map_err(VolumeError::Labels)?;
     Ok(labels.unwrap_or_default().remove(DRIVER_LABEL))
 }
 
@@ -52,7 +80,7 @@ fn driver_label(driver: &Driver) -> String {
 }
 
 /// Creates the volume `name`, unless it exists.
-async fn ensure(context: &Context, name: &str, driver: Option<&Driver>) -> Result<(), String> {
+async fn ensure(context: &Context, name: &str, driver: Option<&Driver>) -> Result<(), VolumeError> {
     if inspect(context, name).await.is_ok() {
         return Ok(());
     }
@@ -64,29 +92,26 @@ async fn ensure(context: &Context, name: &str, driver: Option<&Driver>) -> Resul
     match context.engine(&words).await {
         Ok(_) => Ok(()),
         // Another replica may have been quicker.
-        Err(error) => {
-            inspect(context, name).await.map(drop).map_err(|_| format!("cannot create the volume {name}: {error}"))
+        Err(cause) => {
+            inspect(context, name).await.map(drop).map_err(|_| VolumeError::Create { name: name.to_owned(), cause })
         }
     }
 }
 
 /// Refuses a volume of `order` that exists with another driver. The engine would silently keep that one.
-pub(crate) async fn check_drivers(context: &Context, order: &Order) -> Result<(), String> {
+pub(crate) async fn check_drivers(context: &Context, order: &Order) -> Result<(), VolumeError> {
     for volume in order.spec.volumes() {
         let name = engine_name(order, volume);
         let wanted = order.spec.drivers.get(volume).map(driver_label);
         if inspect(context, &name).await.is_ok_and(|found| found != wanted) {
-            return Err(format!(
-                "the volume {name} was created with another `driver` or other `driver_opts`; for a new volume without its local \
-                 data, give it another name in the file"
-            ));
+            return Err(VolumeError::OtherDriver(name));
         }
     }
     Ok(())
 }
 
 /// Records that the process of `order` uses its volumes.
-pub(crate) fn record_use(context: &Context, order: &Order) -> Result<(), String> {
+pub(crate) fn record_use(context: &Context, order: &Order) -> Result<(), StorageError> {
     Memory::change(&context.directory, |memory| add_user(memory, order))
 }
 
@@ -104,14 +129,12 @@ fn user_key(order: &Order, volume: &str) -> String {
     }
 }
 
-fn missing(volume: &str, cause: &str) -> String {
-    format!(
-        "the volume `{volume}` had data, and is missing; restore it, or begin empty after `service remove --forget-volumes` ({cause})"
-    )
+fn missing(volume: &str, cause: VolumeError) -> VolumeError {
+    VolumeError::Missing { volume: volume.to_owned(), cause: Box::new(cause) }
 }
 
 /// The surroundings in which the replica of `order` has its data. The error says what it must wait for.
-pub(crate) async fn locate(context: &Arc<Context>, order: &Order) -> Result<Arc<Context>, String> {
+pub(crate) async fn locate(context: &Arc<Context>, order: &Order) -> Result<Arc<Context>, VolumeError> {
     let memory = Memory::read(&context.directory)?;
     // The site does not know on which nodes a global service has had data.
     let was_used = |volume: &str| {
@@ -125,7 +148,7 @@ pub(crate) async fn locate(context: &Arc<Context>, order: &Order) -> Result<Arc<
         for volume in filled {
             let path = folder::volume(context, order, volume);
             let found = context.supervisor.as_user(|| std::fs::metadata(&path));
-            found.map_err(|error| missing(volume, &format!("{}: {error}", path.display())))?;
+            found.map_err(|cause| missing(volume, VolumeError::Folder { path, cause }))?;
         }
         return Ok(Arc::clone(context));
     }
@@ -133,7 +156,7 @@ pub(crate) async fn locate(context: &Arc<Context>, order: &Order) -> Result<Arc<
     let context =
         engine_with_data(context, order, &memory, &filled).await?.map_or_else(|| Arc::clone(context), Arc::new);
     for volume in filled {
-        inspect(&context, &engine_name(order, volume)).await.map_err(|error| missing(volume, &error))?;
+        inspect(&context, &engine_name(order, volume)).await.map_err(|error| missing(volume, error))?;
     }
     Ok(context)
 }
@@ -144,7 +167,7 @@ async fn engine_with_data(
     order: &Order,
     memory: &Memory,
     filled: &[&str],
-) -> Result<Option<Context>, String> {
+) -> Result<Option<Context>, VolumeError> {
     let filled = filled.iter().map(|volume| engine_name(order, volume));
     let anonymous = memory.places_of(order).flat_map(|(_, place)| place.volumes.values().cloned());
     let remembered = filled.chain(anonymous).find_map(|name| memory.engines.get(&name));
@@ -154,10 +177,7 @@ async fn engine_with_data(
     let installed = context.supervisor.engines();
     if let Some(name) = remembered.or_else(|| earlier.find(|name| installed.contains(&name.as_str()))) {
         let engine = context.with_engine(name);
-        engine
-            .engine(&["version"])
-            .await
-            .map_err(|error| format!("waiting for {name}, which has its volumes: {error}"))?;
+        engine.engine(&["version"]).await.map_err(|cause| VolumeError::AwaitedEngine { name: name.clone(), cause })?;
         return Ok(Some(engine));
     }
 
@@ -194,14 +214,14 @@ pub(crate) async fn provide(
     order: &Order,
     paths: &BTreeSet<String>,
     mut remark: impl FnMut(String),
-) -> Result<Volumes, String> {
+) -> Result<Volumes, VolumeError> {
     let claimed = Memory::change(&context.directory, |memory| memory.claim(replica, order))?;
     let mut place = claimed.unwrap_or_else(|| Place::new(order));
     release(context, &mut place).await;
 
     for path in paths {
         if let Some(name) = place.volumes.get(path) {
-            inspect(context, name).await.map_err(|error| missing(path, &error))?;
+            inspect(context, name).await.map_err(|error| missing(path, error))?;
             continue;
         }
         let name = format!("{PREFIX}{}-{}-{}-{}", context.id, order.service_key(), replica.0, short_digest(path));
@@ -252,7 +272,7 @@ pub(crate) fn ended(memory: &Memory, orders: &Orders) -> Vec<ReplicaId> {
 }
 
 /// Deletes the temporary volumes of the `ended` replicas. One that cannot be deleted stays for a later attempt.
-pub(crate) async fn prune(context: &Context, memory: Memory, ended: Vec<ReplicaId>) -> Result<(), String> {
+pub(crate) async fn prune(context: &Context, memory: Memory, ended: Vec<ReplicaId>) -> Result<(), VolumeError> {
     for (owner, mut place) in memory.places.into_iter().filter(|(owner, _)| ended.contains(owner)) {
         for name in place.volumes.clone().values() {
             let Some(engine) = memory.engines.get(name).map(|engine| context.with_engine(engine)) else { continue };

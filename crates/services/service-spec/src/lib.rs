@@ -22,8 +22,8 @@ pub mod web;
 
 pub use check::{Check, CheckTimes, Probe};
 pub use image::ImageIdentity;
-pub use name::{DEFAULT_NAMESPACE, ReplicaId, ServiceName, check_name};
-pub use scaling::{QueueTarget, Scaling, ScalingRule};
+pub use name::{DEFAULT_NAMESPACE, InvalidName, ReplicaId, ServiceName, check_name};
+pub use scaling::{QueueTarget, Scaling, ScalingError, ScalingRule};
 pub use spec::{
     Canary, Condition, Constraint, Container, Declared, Dependency, Driver, File, Mount, Placement, Port, Program,
     Protocol, Resources, Restart, SecretUse, Source, Spec, Update,

@@ -9,21 +9,35 @@ use serde::{Deserialize, Serialize};
 pub const DEFAULT_NAMESPACE: &str = "default";
 const NAME_BYTES_MAX: usize = 63;
 
+/// A text that is no name of a service, namespace or volume.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "`{}` is not a valid name: use up to {NAME_BYTES_MAX} letters, digits, `-`, `_` and `.`, and begin with a letter \
+     or digit",
+    .excerpt.escape_debug()
+)]
+pub struct InvalidName {
+    excerpt: String,
+}
+
+/// The message, for callers that only show it.
+impl From<InvalidName> for String {
+    fn from(error: InvalidName) -> Self {
+        error.to_string()
+    }
+}
+
 /// Checks the name of a service, namespace or volume.
 ///
 /// # Errors
-/// The rule that it breaks.
-pub fn check_name(name: &str) -> Result<(), String> {
+/// If it is too long, or has other characters than a name may have.
+pub fn check_name(name: &str) -> Result<(), InvalidName> {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
     let begins_well = name.starts_with(|first: char| first.is_ascii_alphanumeric());
     if begins_well && name.len() <= NAME_BYTES_MAX && name.bytes().all(is_allowed) {
         return Ok(());
     }
-    Err(format!(
-        "`{}` is not a valid name: use up to {NAME_BYTES_MAX} letters, digits, `-`, `_` and `.`, and begin with a letter \
-         or digit",
-        fleet_core::text::cut(name, 2 * NAME_BYTES_MAX).escape_debug()
-    ))
+    Err(InvalidName { excerpt: fleet_core::text::cut(name, 2 * NAME_BYTES_MAX).to_owned() })
 }
 
 /// `namespace/name`.
@@ -36,7 +50,7 @@ impl ServiceName {
     ///
     /// # Errors
     /// As [`check_name`].
-    pub fn new(namespace: &str, name: &str) -> Result<Self, String> {
+    pub fn new(namespace: &str, name: &str) -> Result<Self, InvalidName> {
         check_name(namespace).and_then(|()| check_name(name)).map(|()| Self(format!("{namespace}/{name}")))
     }
 
@@ -57,18 +71,18 @@ impl ServiceName {
 }
 
 impl FromStr for ServiceName {
-    type Err = String;
+    type Err = InvalidName;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, InvalidName> {
         let (namespace, name) = text.split_once('/').unwrap_or((DEFAULT_NAMESPACE, text));
         Self::new(namespace, name)
     }
 }
 
 impl TryFrom<String> for ServiceName {
-    type Error = String;
+    type Error = InvalidName;
 
-    fn try_from(text: String) -> Result<Self, String> {
+    fn try_from(text: String) -> Result<Self, InvalidName> {
         text.parse()
     }
 }

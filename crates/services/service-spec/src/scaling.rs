@@ -61,26 +61,20 @@ impl Scaling {
     ///
     /// # Errors
     /// The reason why it cannot.
-    pub fn check(&self) -> Result<(), String> {
+    pub fn check(&self) -> Result<(), ScalingError> {
         let has_queue = matches!(self.rule, ScalingRule::Targets { queue: Some(_), .. });
         let problem = match &self.rule {
-            _ if self.min > self.max => "the minimum is above the maximum",
-            _ if !(1..=REPLICAS_MAX).contains(&self.max) => {
-                return Err(format!("the maximum must be 1 to {REPLICAS_MAX}"));
-            }
-            _ if self.min == 0 && !has_queue => {
-                "the minimum can be 0 only with a queue: nothing else shows a load then"
-            }
-            ScalingRule::Targets { cpu: None, memory: None, requests: None, queue: None } => {
-                "it needs a target: `cpu`, `memory`, `requests` or `queue`"
-            }
-            ScalingRule::Thresholds { up, down, .. } if down >= up => "the lower threshold must be below the upper one",
+            _ if self.min > self.max => ScalingError::MinimumAboveMaximum,
+            _ if !(1..=REPLICAS_MAX).contains(&self.max) => ScalingError::MaximumOutOfRange,
+            _ if self.min == 0 && !has_queue => ScalingError::ZeroWithoutQueue,
+            ScalingRule::Targets { cpu: None, memory: None, requests: None, queue: None } => ScalingError::NoTarget,
+            ScalingRule::Thresholds { up, down, .. } if down >= up => ScalingError::CrossedThresholds,
             ScalingRule::Thresholds { up_step: 0, .. } | ScalingRule::Thresholds { down_step: 0, .. } => {
-                "a step must be at least 1"
+                ScalingError::ZeroStep
             }
             _ => return Ok(()),
         };
-        Err(problem.to_owned())
+        Err(problem)
     }
 
     /// The policy in words.
@@ -101,4 +95,27 @@ impl Scaling {
         };
         format!("{} to {} replicas, {rule}", self.min, self.max)
     }
+}
+
+/// Why a [`Scaling`] cannot work.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ScalingError {
+    /// It allows no replica, or too many.
+    #[error("the maximum must be 1 to {REPLICAS_MAX}")]
+    MaximumOutOfRange,
+    /// No number of replicas meets both bounds.
+    #[error("the minimum is above the maximum")]
+    MinimumAboveMaximum,
+    /// A service without replicas would never get one again.
+    #[error("the minimum can be 0 only with a queue: nothing else shows a load then")]
+    ZeroWithoutQueue,
+    /// It measures nothing.
+    #[error("it needs a target: `cpu`, `memory`, `requests` or `queue`")]
+    NoTarget,
+    /// One load would both add and remove replicas.
+    #[error("the lower threshold must be below the upper one")]
+    CrossedThresholds,
+    /// A step would change nothing.
+    #[error("a step must be at least 1")]
+    ZeroStep,
 }

@@ -169,11 +169,26 @@ impl PasswordHash {
     }
 }
 
+/// Lines that name no users. It has no part of their text, which is secret.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "expected lines NAME:HASH from `htpasswd`, with MD5, SHA-1, or bcrypt with a cost of at most \
+     {BCRYPT_COST_MAX}"
+)]
+pub struct InvalidUsers;
+
+/// The message, for callers that only show it.
+impl From<InvalidUsers> for String {
+    fn from(error: InvalidUsers) -> Self {
+        error.to_string()
+    }
+}
+
 /// The users in the `lines` of `htpasswd`.
 ///
 /// # Errors
-/// What is wrong with them, without their text.
-pub fn parse_users(lines: &str) -> Result<BTreeMap<String, PasswordHash>, String> {
+/// If there is none, or a line has another form.
+pub fn parse_users(lines: &str) -> Result<BTreeMap<String, PasswordHash>, InvalidUsers> {
     let lines = lines.trim_start_matches('\u{feff}').lines().map(str::trim);
     let user = |line: &str| {
         let (name, hash) = line.split_once(':')?;
@@ -181,9 +196,5 @@ pub fn parse_users(lines: &str) -> Result<BTreeMap<String, PasswordHash>, String
     };
     let users: Option<BTreeMap<_, _>> =
         lines.filter(|line| !line.is_empty() && !line.starts_with('#')).map(user).collect();
-    users.filter(|users| !users.is_empty()).ok_or_else(|| {
-        format!(
-            "expected lines NAME:HASH from `htpasswd`, with MD5, SHA-1, or bcrypt with a cost of at most {BCRYPT_COST_MAX}"
-        )
-    })
+    users.filter(|users| !users.is_empty()).ok_or(InvalidUsers)
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use aws_lc_rs::hmac;
+use data_encoding::HEXLOWER;
 use fleet_core::{Error, ErrorKind, FleetId, NodeId};
 use fleet_node::Node;
 use fleet_node::actor_mesh::{Dialer, LinkRequestHandler, LinkResponse, LinkStream, NodeStatus, Request};
@@ -24,7 +25,7 @@ pub fn cookie(secret: &[u8; 32], fleet: FleetId) -> String {
     let mut context = hmac::Context::with_key(&key);
     context.update(COOKIE_PURPOSE);
     context.update(fleet.as_bytes());
-    context.sign().as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+    HEXLOWER.encode(context.sign().as_ref())
 }
 
 /// Dials other nodes' actors.

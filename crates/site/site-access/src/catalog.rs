@@ -7,7 +7,7 @@ use fleet_protocol::pb::peer::CatalogMessage;
 use fleet_protocol::pb::peer::catalog_sync_client::CatalogSyncClient;
 use fleet_protocol::rpc::Stub;
 use fleet_protocol::status::error_of;
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 use futures_util::future::BoxFuture;
 
 use super::peers::Purpose;

@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fleet_core::{Error, NodeId};
-use fleet_replication::command::Action;
+use fleet_model::command::Action;
+use fleet_model::members;
+use fleet_model::members::record::NodeStanding;
 use fleet_store::StateReader;
-use fleet_store::record::NodeStanding;
-use fleet_store::state::members;
 use fleet_trust::custody::{Custody, decide};
 
 use crate::keeper::{TrustKeeper, dropped_row, sealed_for, sealed_row, sealing_key_row, sealing_keys};

@@ -7,11 +7,13 @@ use std::ops::Deref;
 
 use fleet_core::limits::DOCUMENT_BYTES_MAX;
 use fleet_core::{Digest, Error, ErrorKind, Timestamp};
-use fleet_replication::command::{Action, DocumentChange, DocumentCommand, Publication};
-use fleet_store::StateRead;
-use fleet_store::record::{DocumentRow, Payload};
-use fleet_store::state::documents;
-use fleet_store::state::tables::DOCUMENT_COUNTS;
+use fleet_model::command::Action;
+use fleet_model::documents;
+use fleet_model::documents::command::{DocumentChange, DocumentCommand};
+use fleet_model::documents::record::DocumentRow;
+use fleet_model::documents::tables::DOCUMENT_COUNTS;
+use fleet_model::events::command::Publication;
+use fleet_store::{Payload, StateRead};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 

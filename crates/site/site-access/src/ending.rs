@@ -5,10 +5,10 @@
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, JobId};
+use fleet_model::jobs::chains;
+use fleet_model::jobs::listing::listed;
 use fleet_node::{Interest, Node};
 use fleet_protocol::client::until_led;
-use fleet_store::state::chains;
-use fleet_store::state::listing::listed;
 
 use crate::{Site, read_failed};
 
@@ -64,9 +64,9 @@ async fn until(
 
     let ended = async {
         // With a copy, only a failed store is unavailable, and the caller should try another node.
-        let patience = if site.group().has_copy() { Duration::ZERO } else { longest };
+        let wait_max = if site.group().has_copy() { Duration::ZERO } else { longest };
         loop {
-            if let Some(current) = until_led(patience, read_state).await? {
+            if let Some(current) = until_led(wait_max, read_state).await? {
                 return Ok(Some(current));
             }
             if !changes.changed().await {

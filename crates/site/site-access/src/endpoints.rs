@@ -1,7 +1,7 @@
 //! The addresses that a new credential names, so that its client needs no `--endpoint`.
 
 use fleet_core::NodeId;
-use fleet_store::record::{NodeRecord, NodeStanding};
+use fleet_model::members::record::{NodeRecord, NodeStanding};
 
 /// Most addresses in a credential.
 const ENDPOINTS_MAX: usize = 5;

@@ -1,12 +1,11 @@
 //! Forwards requests to the leader, at most once, over the connection between the nodes. Deadlines, retries and errors of
 //! forwarded requests are the same for all services.
 
-use std::any::Any;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, NodeId};
 use fleet_protocol::methods::Method;
-use fleet_protocol::rpc::{Reply, Stub};
+use fleet_protocol::rpc::{Stub, Unary};
 use fleet_protocol::status::status_of;
 use fleet_replication::Status;
 use fleet_trust::caller::PeerIdentity;
@@ -17,7 +16,6 @@ use tonic::metadata::{MetadataMap, MetadataValue};
 use tonic::transport::Channel;
 use tonic::{Extensions, Request, Response};
 
-use crate::new_fields::{self, NewField};
 use crate::{Purpose, Site, check_gate};
 
 /// Marks a request that a node forwarded for a client, so that it is forwarded only once.
@@ -154,27 +152,53 @@ pub fn parse_timeout(text: &str) -> Option<Duration> {
     }
 }
 
-/// Handles `request` here with `local`, or forwards it to the leader with `remote`, the client's method.
+/// A field of a request that a leader of the previous release would drop, so that it would do something else than the caller
+/// asked. A field that programs add to ordinary requests must not be one, because those must work during an upgrade.
+pub struct NewField<Req> {
+    /// Whether a request sets it.
+    pub is_set: fn(&Req) -> bool,
+    /// The version of commands that introduced it.
+    pub version: u32,
+    /// What a program with that version can do, for the refusal.
+    pub can: &'static str,
+}
+
+/// Handles `request` here with `local`, or forwards it to the leader as a call of `rpc`.
 ///
 /// # Errors
-/// As [`place`], and as the leader returned; `Unavailable` if another node leads before it replied, or if the leader may
-/// be too old for a field of the request.
-pub async fn answer<Req, Res, Client, Local>(
+/// As [`place`], and as the leader returned; `Unavailable` if another node leads before it replied.
+pub async fn answer<Req, Res, Local>(
     site: &Site,
     request: Request<Req>,
     local: impl FnOnce(Req) -> Local,
-    remote: fn(&mut Client, Request<Req>) -> Reply<Res>,
+    rpc: Unary<Req, Res>,
 ) -> Result<Response<Res>, tonic::Status>
 where
-    Req: 'static,
-    Client: Stub,
+    Local: Future<Output = Result<Res, Error>>,
+{
+    answer_with_new_fields(site, request, local, rpc, &[]).await
+}
+
+/// Like [`answer`], for a request that may set one of the `new_fields`.
+///
+/// # Errors
+/// As [`answer`]; also `Unavailable` if the leader may be too old for a field that the request sets.
+pub async fn answer_with_new_fields<Req, Res, Local>(
+    site: &Site,
+    request: Request<Req>,
+    local: impl FnOnce(Req) -> Local,
+    rpc: Unary<Req, Res>,
+    new_fields: &[NewField<Req>],
+) -> Result<Response<Res>, tonic::Status>
+where
     Local: Future<Output = Result<Res, Error>>,
 {
     match place(site, &request).map_err(|error| status_of(&error))? {
         Place::Here => local(request.into_inner()).await.map(Response::new).map_err(|error| status_of(&error)),
         Place::There(leader, channel) => {
-            check_fields(site, leader, request.get_ref()).map_err(|error| status_of(&error))?;
-            let reply = remote(&mut Client::over(channel), passed_on(request));
+            check_fields(site, leader, request.get_ref(), new_fields).map_err(|error| status_of(&error))?;
+
+            let reply = rpc.call(&Stub::over(channel), passed_on(request));
             match select(reply, Box::pin(leads_no_more(site, leader))).await {
                 Either::Left((Ok(response), _)) => Ok(response),
                 Either::Left((Err(status), _)) => Err(logged(leader, status)),
@@ -187,27 +211,27 @@ where
 /// Like [`answer`], for a request that every node with a copy of the state handles itself.
 ///
 /// # Errors
-/// The same.
-pub async fn answer_from_copy<Req, Res, Client, Local>(
+/// As [`answer`].
+pub async fn answer_from_copy<Req, Res, Local>(
     site: &Site,
     request: Request<Req>,
     local: impl FnOnce(Req) -> Local,
-    remote: fn(&mut Client, Request<Req>) -> Reply<Res>,
+    rpc: Unary<Req, Res>,
 ) -> Result<Response<Res>, tonic::Status>
 where
-    Req: 'static,
-    Client: Stub,
     Local: Future<Output = Result<Res, Error>>,
 {
     if !site.group().has_copy() {
-        return answer(site, request, local, remote).await;
+        return answer(site, request, local, rpc).await;
     }
     local(request.into_inner()).await.map(Response::new).map_err(|error| status_of(&error))
 }
 
-/// Refuses a `message` with a field that the `leader` may not know.
-fn check_fields(site: &Site, leader: NodeId, message: &dyn Any) -> Result<(), Error> {
-    let Some(&NewField { version, can, .. }) = new_fields::newest_in(message) else { return Ok(()) };
+/// Refuses a `message` that sets one of the `new_fields`, if the `leader` may not know it.
+fn check_fields<Req>(site: &Site, leader: NodeId, message: &Req, new_fields: &[NewField<Req>]) -> Result<(), Error> {
+    let newest = new_fields.iter().filter(|field| (field.is_set)(message)).max_by_key(|field| field.version);
+    let Some(&NewField { version, can, .. }) = newest else { return Ok(()) };
+
     // Such a leader decides itself: this node's gate may be stale, and some fields need no other node.
     if site.group().command_version_of(leader).is_some_and(|known| known >= version) {
         return Ok(());

@@ -6,12 +6,13 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use fleet_core::{Error, ErrorKind, NodeId, Timestamp};
+use fleet_model::command::Action;
+use fleet_model::members::command::TrustEntry;
+use fleet_model::members::record::{NodeStanding, TrustKind, TrustRow};
+use fleet_model::sites::SITE_AUTHORITY;
+use fleet_model::{members, sites};
 use fleet_protocol::{SiteFacts, ValidityClock};
-use fleet_replication::command::{Action, TrustEntry};
-use fleet_store::StateReader;
-use fleet_store::record::{NodeStanding, Payload, TrustKind, TrustRow};
-use fleet_store::state::sites::SITE_AUTHORITY;
-use fleet_store::state::{members, sites};
+use fleet_store::{Payload, StateReader};
 use fleet_trust::authority::{Authority, Issued, SigningRequest};
 use fleet_trust::sealing::{PUBLIC_KEY_BYTES, SealingKey, seal};
 use parking_lot::Mutex;
@@ -30,10 +31,10 @@ const SITE_CONTEXT: &[u8] = b"fleet site key";
 /// Opens and keeps the authority's key. A cheap handle.
 #[derive(Clone)]
 pub struct TrustKeeper {
-    shared: Arc<Shared>,
+    shared: Arc<NodeKeys>,
 }
 
-struct Shared {
+struct NodeKeys {
     node: NodeId,
     sealing_key: SealingKey,
     validity: ValidityClock,
@@ -46,7 +47,7 @@ impl TrustKeeper {
     /// The keeper of `node`, which opens with `sealing_key` and signs by the time of `validity`.
     pub fn new(node: NodeId, sealing_key: SealingKey, validity: ValidityClock) -> Self {
         Self {
-            shared: Arc::new(Shared {
+            shared: Arc::new(NodeKeys {
                 node,
                 sealing_key,
                 validity,

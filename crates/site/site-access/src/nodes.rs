@@ -5,9 +5,9 @@
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, NodeId};
+use fleet_model::members::record::NodeRecord;
 use fleet_protocol::rpc::{Reply, Stub};
 use fleet_protocol::status::error_of;
-use fleet_store::record::NodeRecord;
 use futures_util::{StreamExt, stream};
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response};
@@ -36,20 +36,20 @@ pub fn for_called_node<T>(message: T) -> Request<T> {
 /// Calls `method` at another `node`. The method's row needs `by_nodes`.
 ///
 /// # Errors
-/// The node's error; `Unsupported` if its program is too old; `DeadlineExceeded` after `patience`.
+/// The node's error; `Unsupported` if its program is too old; `DeadlineExceeded` after `time_limit`.
 pub async fn ask<Client: Stub, Req, Res>(
     site: &Site,
     node: NodeId,
-    patience: Duration,
+    time_limit: Duration,
     method: fn(&mut Client, Request<Req>) -> Reply<Res>,
     message: Req,
 ) -> Result<Res, Error> {
     let mut client = Client::over(site.peers().channel(node, Purpose::Forward)?);
     let mut request = for_called_node(message);
-    request.set_timeout(patience);
-    match tokio::time::timeout(patience, method(&mut client, request)).await {
+    request.set_timeout(time_limit);
+    match tokio::time::timeout(time_limit, method(&mut client, request)).await {
         Ok(response) => response.map(Response::into_inner).map_err(|status| error_of(&status)),
-        Err(_) => Err(Error::new(ErrorKind::DeadlineExceeded, format!("no response within {patience:?}"))),
+        Err(_) => Err(Error::new(ErrorKind::DeadlineExceeded, format!("no response within {time_limit:?}"))),
     }
 }
 

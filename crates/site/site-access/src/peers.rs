@@ -38,10 +38,10 @@ pub enum Purpose {
 /// Channels to peers. A cheap handle.
 #[derive(Clone)]
 pub struct Peers {
-    shared: Arc<Shared>,
+    shared: Arc<PeerConnections>,
 }
 
-struct Shared {
+struct PeerConnections {
     dialer: PeerDialer,
     runtime: Handle,
     known: Mutex<Known>,
@@ -57,7 +57,7 @@ struct Known {
 impl Peers {
     /// Peers dialled by `dialer`, whose connections run on `runtime`.
     pub fn new(dialer: PeerDialer, runtime: Handle) -> Self {
-        Self { shared: Arc::new(Shared { dialer, runtime, known: Mutex::new(Known::default()) }) }
+        Self { shared: Arc::new(PeerConnections { dialer, runtime, known: Mutex::new(Known::default()) }) }
     }
 
     /// Updates the addresses of these nodes. Others keep theirs.

@@ -1,10 +1,10 @@
 //! The revoked certificates in the site's state, by holder and by serial number.
 
 use fleet_core::Error;
+use fleet_model::members::record::{NodeRecord, NodeStanding, TrustKind};
 use fleet_protocol::Subject;
 use fleet_protocol::revocation::Revocation;
 use fleet_store::StateReader;
-use fleet_store::record::{NodeRecord, NodeStanding, TrustKind};
 
 use crate::keeper::rows_of;
 

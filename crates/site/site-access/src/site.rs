@@ -10,11 +10,12 @@ use std::time::Duration;
 
 use fleet_core::limits::INLINE_BYTES_MAX;
 use fleet_core::{Clock, Error, ErrorKind, NodeId, site_clock};
-use fleet_replication::command::{Action, Command, Outcome, Refusal};
+use fleet_model::command::{Action, Command, Outcome, Refusal};
+use fleet_model::jobs::record::CommandId;
+use fleet_model::members::record::{NodeRecord, NodeStanding};
+use fleet_model::{jobs, members};
 use fleet_replication::{Group, Remembered, WholeState};
-use fleet_store::record::{CommandId, Content, NodeRecord, NodeStanding, Payload};
-use fleet_store::state::{jobs, members};
-use fleet_store::{StateReader, Store};
+use fleet_store::{Content, Payload, StateReader, Store};
 use tokio::sync::{Mutex, MutexGuard};
 use uuid::Uuid;
 

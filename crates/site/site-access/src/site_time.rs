@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use fleet_core::site_clock::Reading;
 use fleet_core::{Clock, Error, Timestamp, site_clock};
+use fleet_model::time::record::Timeline;
+use fleet_model::{jobs, time};
 use fleet_replication::timekeeper::{TOLERANCE, lead_ms};
 use fleet_store::StateReader;
-use fleet_store::record::Timeline;
-use fleet_store::state::{jobs, time};
 
 use crate::{Site, read_failed};
 

@@ -18,7 +18,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(2);
 /// After this many looks, all connections are used again, which replaces lost ones.
 const LOOKS_PER_RENEWAL: usize = 15;
 /// The deadline for one connection.
-const PATIENCE: Duration = Duration::from_secs(1);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Runs until it is dropped. It opens one connection at a time, so that no burst of handshakes delays the heartbeats.
 pub async fn run(site: Site, membership: Membership) {
@@ -44,7 +44,7 @@ async fn open_new(site: &Site, view: &View, tried: &mut BTreeSet<(NodeId, Purpos
         if !tried.insert((node, purpose, view.get(node).map(|member| member.metadata_version.incarnation))) {
             continue;
         }
-        let opened = tokio::time::timeout(PATIENCE, open(site, node, purpose)).await;
+        let opened = tokio::time::timeout(CONNECT_TIMEOUT, open(site, node, purpose)).await;
         if !matches!(opened, Ok(Ok(()))) {
             tracing::debug!(%node, ?purpose, ?opened, "no connection is ready for a change of the leader");
         }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use fleet_core::{Clock, Error, ErrorKind, SiteName, SystemClock};
 use fleet_node::ports::{KnownSites, SiteTopic, Sites};
 use fleet_node::site_link::SiteLink;
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use rand::seq::IndexedRandom;
@@ -24,7 +24,7 @@ use super::{hub, tunnel};
 /// How long a call waits for a dial before it uses a hub.
 const DIAL_HEAD_START: Duration = Duration::from_millis(500);
 /// How long it waits if there is no hub.
-const DIAL_PATIENCE: Duration = Duration::from_secs(3);
+const DIAL_WAIT_MAX: Duration = Duration::from_secs(3);
 
 /// Whether calls of `topic` are a reason to open a link.
 const fn opens_links(topic: SiteTopic) -> bool {
@@ -67,9 +67,9 @@ impl SiteLinks {
         if self.is_large() && any_link().is_none() {
             let failures = || self.table().dials.get(site).map_or(0, |dials| dials.failures());
             let enough = failures() + self.addresses().get(site).map_or(0, Vec::len) as u64;
-            let patience = if hub().is_some() { DIAL_HEAD_START } else { DIAL_PATIENCE };
+            let wait_max = if hub().is_some() { DIAL_HEAD_START } else { DIAL_WAIT_MAX };
             let dialled = self.until(|| any_link().is_some() || failures() >= enough);
-            let _still_dialling = tokio::time::timeout(patience, dialled).await;
+            let _still_dialling = tokio::time::timeout(wait_max, dialled).await;
         }
         if let (None, Some(hub)) = (any_link(), hub()) {
             tunnel::open(self, site, hub).await?;
@@ -116,10 +116,11 @@ impl SiteLinks {
             Some(leader) => self.within().deliver(leader, from, topic, message).await,
             None => {
                 let message = format!("site {} has no leader", self.own());
-                Err(Error::new(ErrorKind::Unavailable, message).with_next_step(
-                    "A leader is elected within about a second; if not, too few voters are up: `fleetctl doctor` names \
-                     them at a node there, given with `--endpoint`.",
-                ))
+                let advice = "A leader is elected within about a second; if not, too few voters are up: `fleetctl doctor` \
+                              names them at a node there";
+                Err(Error::new(ErrorKind::Unavailable, message)
+                    .with_next_step(format!("{advice}, given with `--endpoint`."))
+                    .with_next_step_without_flags(format!("{advice}.")))
             }
         }
     }

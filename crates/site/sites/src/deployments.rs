@@ -4,7 +4,7 @@
 use fleet_core::{Error, ErrorKind, SiteName};
 use fleet_node::catalog::DeploymentKeys;
 use fleet_protocol::tls::CertificateCell;
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 use rustls_pki_types::CertificateDer;
 use serde::{Deserialize, Serialize};
 

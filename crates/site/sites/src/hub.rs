@@ -10,7 +10,7 @@ use fleet_core::encoding::Format;
 use fleet_core::{Error, ErrorKind, SiteName};
 use fleet_node::ports::{SiteTopic, Sites};
 use fleet_node::site_link::{NewsBoard, NewsCursor, SiteLink, SiteReport};
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 use serde::{Deserialize, Serialize};
 
 use super::links::SiteLinks;

@@ -30,10 +30,10 @@ pub(super) type Inlet = Arc<dyn Fn(GossipPacket) + Send + Sync>;
 /// The links of this node. A cheap handle.
 #[derive(Clone)]
 pub struct SiteLinks {
-    pub(super) shared: Arc<Shared>,
+    pub(super) shared: Arc<LinksState>,
 }
 
-pub(super) struct Shared {
+pub(super) struct LinksState {
     home: Arc<dyn Home>,
     within: Arc<dyn Within>,
     own: SiteName,
@@ -57,7 +57,7 @@ impl SiteLinks {
         let (heard, reachable) = Heard::load(&store);
         let table = Table { heard, reachable, ..Table::default() };
         let own = home.hello().site;
-        let shared = Shared {
+        let shared = LinksState {
             home,
             within,
             own,

@@ -10,14 +10,16 @@ use std::time::Duration;
 
 use fleet_core::encoding::Format;
 use fleet_core::{Clock, Digest, Error, ErrorKind, SiteName, SystemClock, Timestamp, limits};
+use fleet_model::command::Action;
+use fleet_model::members::record::NodeStanding;
+use fleet_model::sites::command::SiteNote;
+use fleet_model::sites::record::SiteRecord;
+use fleet_model::{jobs, members, sites};
 use fleet_node::ports::{KnownSites, SiteServer, SiteTopic, Sites};
 use fleet_node::site_link::is_large;
-use fleet_replication::command::{Action, SiteNote};
 use fleet_site_access::keeper::site_certificate;
 use fleet_site_access::{Site, read_failed};
-use fleet_store::StateReader;
-use fleet_store::record::{NodeStanding, Payload, SiteRecord};
-use fleet_store::state::{jobs, members, sites};
+use fleet_store::{Payload, StateReader};
 use fleet_trust::identity::{is_host_port, is_plain};
 use futures_util::future::BoxFuture;
 use serde::de::DeserializeOwned;
@@ -152,7 +154,7 @@ impl Notes {
     }
 
     fn name(&self) -> Result<SiteName, Error> {
-        self.site.name().parse().map_err(|problem: String| Error::new(ErrorKind::Internal, problem))
+        self.site.name().parse::<SiteName>().map_err(|problem| Error::new(ErrorKind::Internal, problem))
     }
 
     /// Stores the data from `from` that is accepted and new.

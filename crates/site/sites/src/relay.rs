@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, GroupId, NodeId, SiteName, Timestamp};
+use fleet_model::sites::SITES_MAX;
 use fleet_node::ports::SiteTopic;
 use fleet_node::site_link::{FRAME_BYTES_MAX, Frame, SiteReport};
 use fleet_protocol::pb::peer::sites_client::SitesClient;
 use fleet_protocol::pb::peer::{GetKnownSitesRequest, GetKnownSitesResponse, KnownSite, SiteMessage, SiteMessageTopic};
 use fleet_protocol::status::error_of;
 use fleet_site_access::{Peers, Purpose};
-use fleet_store::record::Payload;
-use fleet_store::state::sites::SITES_MAX;
+use fleet_store::Payload;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tonic::Request;

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, NodeId};
 use fleet_protocol::pb::peer;
-use fleet_protocol::pb::peer::sites_server::{Sites, SitesServer};
+use fleet_protocol::rpc::MessageLimits;
 use fleet_protocol::status::status_of;
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 use fleet_trust::caller::PeerIdentity;
 use tonic::{Request, Response, Status, Streaming};
 
@@ -26,14 +26,12 @@ pub struct SitesService {
 }
 
 impl SitesService {
+    /// The limits of its messages.
+    pub const LIMITS: MessageLimits = MessageLimits { request: MESSAGE_BYTES_MAX, response: KNOWN_BYTES_MAX };
+
     /// Serves `links` of the site that `home` describes.
     pub fn new(links: SiteLinks, home: Arc<dyn Home>) -> Self {
         Self { links, home }
-    }
-
-    /// The service with its bounds.
-    pub fn server(self) -> SitesServer {
-        SitesServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX).max_encoding_message_size(KNOWN_BYTES_MAX)
     }
 
     /// The caller, if it is a node of this site. Others are refused.
@@ -51,9 +49,9 @@ fn check_own(caller: NodeId, is_member: bool) -> Result<NodeId, Error> {
     Err(Error::new(ErrorKind::PermissionDenied, message))
 }
 
-#[tonic::async_trait]
-impl Sites for SitesService {
-    async fn link(
+impl SitesService {
+    /// Accepts the link that a node of another site opens.
+    pub async fn link(
         &self,
         request: Request<Streaming<peer::SiteFrame>>,
     ) -> Result<Response<crate::OutgoingFrames>, Status> {
@@ -62,7 +60,8 @@ impl Sites for SitesService {
         answers.map(Response::new).map_err(|error| status_of(&error))
     }
 
-    async fn relay(&self, request: Request<peer::SiteMessage>) -> Result<Response<peer::SiteMessage>, Status> {
+    /// Sends the message of a node of this site over this node's link.
+    pub async fn relay(&self, request: Request<peer::SiteMessage>) -> Result<Response<peer::SiteMessage>, Status> {
         self.require_own(&request)?;
         let message = request.into_inner();
         let answer = async {
@@ -73,7 +72,8 @@ impl Sites for SitesService {
         answer.await.map(Response::new).map_err(|error: Error| status_of(&error))
     }
 
-    async fn deliver(&self, request: Request<peer::SiteMessage>) -> Result<Response<peer::SiteMessage>, Status> {
+    /// Answers a message that another node of this site has received over its link.
+    pub async fn deliver(&self, request: Request<peer::SiteMessage>) -> Result<Response<peer::SiteMessage>, Status> {
         self.require_own(&request)?;
         let message = request.into_inner();
         let answer = async {
@@ -87,7 +87,8 @@ impl Sites for SitesService {
         answer.await.map(Response::new).map_err(|error: Error| status_of(&error))
     }
 
-    async fn get_known_sites(
+    /// Tells a node of this site what this one knows about other sites.
+    pub async fn get_known_sites(
         &self,
         request: Request<peer::GetKnownSitesRequest>,
     ) -> Result<Response<peer::GetKnownSitesResponse>, Status> {

@@ -13,7 +13,7 @@ use fleet_node::site_link::{
 use fleet_protocol::pb::peer::SiteFrame;
 use fleet_protocol::pb::peer::sites_client::SitesClient;
 use fleet_protocol::status::error_of;
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 use fleet_trust::caller::PeerIdentity;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, Stream, StreamExt};

@@ -15,13 +15,14 @@ use fleet_fixtures::{Fleet, PATIENCE, cell, soon};
 use fleet_listener::{Bounds, Listener, ListenerOptions, RunningListener, Runtimes, Services};
 use fleet_node::ports::{KnownSites, RobotOffer, SiteServer, SiteTopic, Sites};
 use fleet_node::site_link::{Frame, GossipPacket, Hello, LINK_VERSION, SiteReport};
-use fleet_protocol::pb::peer::SiteFrame;
+use fleet_protocol::methods::Method;
 use fleet_protocol::pb::peer::sites_client::SitesClient;
+use fleet_protocol::pb::peer::{SiteFrame, sites_rpc};
+use fleet_protocol::rpc::{MessageLimits, Rpc};
 use fleet_protocol::tls::CertificateCell;
 use fleet_protocol::{Issuer, PeerDialer, Revocations, ValidityClock};
 use fleet_site_access::Peers;
-use fleet_store::Store;
-use fleet_store::record::Payload;
+use fleet_store::{Payload, Store};
 use fleet_trust::api_key::{KeyVerifier, NoUsers};
 use fleet_trust::authority::SigningRequest;
 use fleet_trust::caller::Policy;
@@ -197,6 +198,32 @@ fn settings(fleet: &Fleet, site: &str, certificate: &CertificateCell) -> LinkSet
     }
 }
 
+/// Serves the methods between sites, as the gateway of a node does.
+fn routes_of(service: SitesService) -> Routes {
+    let service = Arc::new(service);
+    let serve = move |request: axum::extract::Request| {
+        let method = Method::of_path(request.uri().path()).unwrap();
+        let request = request.map(tonic::body::Body::new);
+        macro_rules! serve {
+            ($rpc:ident, $handler:ident) => {{
+                let service = Arc::clone(&service);
+                let handler = move |request| {
+                    let service = Arc::clone(&service);
+                    async move { service.$handler(request).await }.boxed()
+                };
+                Rpc::from(sites_rpc::$rpc).serve(request, MessageLimits::BETWEEN_NODES, Arc::new(handler))
+            }};
+        }
+        match method {
+            Method::SitesLink => serve!(LINK, link),
+            Method::SitesRelay => serve!(RELAY, relay),
+            Method::SitesDeliver => serve!(DELIVER, deliver),
+            _ => serve!(GET_KNOWN_SITES, get_known_sites),
+        }
+    };
+    Routes::from(axum::Router::new().fallback(serve))
+}
+
 fn listen(
     fleet: &Fleet,
     certificate: &CertificateCell,
@@ -210,11 +237,11 @@ fn listen(
         trust: trust(fleet, &home.site),
         bounds: Bounds::default(),
     };
-    let service = SitesService::new(links.clone(), Arc::clone(home) as Arc<dyn Home>).server();
+    let service = SitesService::new(links.clone(), Arc::clone(home) as Arc<dyn Home>);
     let (actors, _) = mpsc::channel(1);
     let http = axum::Router::new();
     let keys = KeyVerifier::new(trust(fleet, &home.site), certificate.clone(), Arc::new(NoUsers), Policy::Certified);
-    let peer = Routes::new(service);
+    let peer = routes_of(service);
     let services = Services { client: Routes::default(), http, peer, actors, keys, audit: None };
     let runtimes = Runtimes { client: Handle::current(), peer: Handle::current() };
     Listener::bind(at, options).unwrap().start(services, &runtimes).unwrap()

@@ -8,7 +8,7 @@ use fleet_protocol::chain::SiteFacts;
 use fleet_protocol::identity::RootFacts;
 use fleet_protocol::revocation::Revocation;
 use fleet_protocol::{CertificateFacts, Signer, Subject};
-use fleet_store::record::{CatalogKey, Payload, SignedBy};
+use fleet_store::{CatalogKey, Payload, SignedBy};
 use fleet_trust::authority::Authority;
 use rustls_pki_types::CertificateDer;
 use x509_parser::certificate::X509Certificate;

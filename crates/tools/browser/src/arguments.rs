@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use fleet_tool_server::files::table::{Column, DateOrder, Decimal, DoubtfulRows};
 use fleet_tool_server::{BrowserDefaults, Failure};
 use fleet_tool_support::joined::Joined;
 use schemars::JsonSchema;
@@ -55,22 +56,24 @@ pub(super) struct Target {
     pub(super) selector: Option<String>,
     /// The element's ARIA role, such as `button`, `link`, `textbox` or `checkbox`.
     pub(super) role: Option<String>,
-    /// With `role`: the element's accessible name, such as the text of a button.
+    /// With `role`: the element's whole accessible name, such as the text of a button.
     pub(super) name: Option<String>,
-    /// Text that the element shows.
+    /// The whole text of the element, or one of its lines or cells. For a part, use `selector` with `text=/part/i`.
     pub(super) text: Option<String>,
-    /// The label or placeholder of a form field.
+    /// The whole label or placeholder of a form field.
     pub(super) label: Option<String>,
     /// A CSS selector.
     pub(super) css: Option<String>,
     /// An XPath expression.
     pub(super) xpath: Option<String>,
-    /// Whether `name`, `text` and `label` must match the whole text and its case. Default: false.
+    /// Whether `name`, `text` and `label` must also match in case and in marks such as an asterisk. Default: false.
     pub(super) exact: Option<bool>,
-    /// Which of several matches to use: 0 is the first, -1 the last. Default: the best visible one.
+    /// Which of several matches to use: 0 is the first, -1 the last. Default: several are an error.
     pub(super) index: Option<i32>,
-    /// Whether to fail if several elements match equally well, and to ignore matches inside a word. Default: false.
-    pub(super) strict: Option<bool>,
+    /// It changes nothing. Stored workflows have it.
+    #[serde(rename = "strict")]
+    #[schemars(extend("deprecated" = true))]
+    pub(super) _strict: Option<bool>,
     /// The selector of the `iframe` that contains the element. Separate nested frames with ` >>> `.
     pub(super) frame: Option<String>,
     /// Time limit of the call. Default: 30.
@@ -86,7 +89,7 @@ pub(super) struct Open {
     pub(super) new_tab: Option<bool>,
     /// When the page is ready. Default: `load`.
     pub(super) wait_until: Option<Readiness>,
-    /// Whether an HTTP status of 400 or above is a result and not an error. Default: false.
+    /// Whether an HTTP status of 400 or above is no error, here and for the pages that later actions open. Default: false.
     pub(super) allow_error_status: Option<bool>,
     /// At the browser's start: whether it runs without a window. Default: true.
     pub(super) headless: Option<bool>,
@@ -279,16 +282,27 @@ pub(super) enum Property {
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Table {
-    /// Whether the table begins with the names of its columns. If not, they are `column1` and so on. Default: true.
+    /// Whether the table begins with the names of its columns. If not, they are `column1` and so on. Default: they are found.
     pub(super) header: Option<bool>,
+    /// The columns that the table must have, in any letter case. Each is a name, or an object with `name` and the `type`
+    /// text, number or date. With `header: false`, they name the columns in order.
+    pub(super) columns: Option<Vec<Column>>,
+    /// The decimal mark in columns of the type number. Default: the one that the column shows.
+    pub(super) decimal: Option<Decimal>,
+    /// The order of day and month in columns of the type date. Default: the one that the column shows.
+    pub(super) date_order: Option<DateOrder>,
+    /// What to do with a row that may be a heading, a note or a total. Default: `fail`.
+    pub(super) doubtful_rows: Option<DoubtfulRows>,
     /// The selector of the link or button that shows the next page of the table.
     pub(super) next: Option<String>,
-    /// With `next`: the most pages to read. Default: 100.
+    /// The most pages to read. Default: all, up to 100.
     pub(super) max_pages: Option<u32>,
     /// The number of rows to skip.
     pub(super) offset: Option<usize>,
     /// The most rows to return.
     pub(super) limit: Option<usize>,
+    /// Whether to wait until the page's requests for data have ended. Default: true.
+    pub(super) wait_for_requests: Option<bool>,
 }
 
 #[derive(Deserialize, JsonSchema)]

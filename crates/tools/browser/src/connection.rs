@@ -46,11 +46,11 @@ impl From<Problem> for Failure {
 
 #[derive(Clone)]
 pub(super) struct Connection {
-    shared: Arc<(Mutex<Shared>, Condvar)>,
+    shared: Arc<(Mutex<ConnectionState>, Condvar)>,
     outbox: SyncSender<String>,
 }
 
-struct Shared {
+struct ConnectionState {
     model: Model,
     last_id: u64,
     /// Calls run one at a time, so only one response matters.
@@ -63,7 +63,7 @@ impl Connection {
     pub(super) fn start(Link { mut receive, send }: Link, model: Model) -> Self {
         let (outbox, commands) = sync_channel(COMMANDS_MAX);
         std::thread::spawn(move || commands.into_iter().try_for_each(send));
-        let shared = Shared { model, last_id: 0, awaited_id: 0, response: None, is_closed: false };
+        let shared = ConnectionState { model, last_id: 0, awaited_id: 0, response: None, is_closed: false };
         let connection = Self { shared: Arc::new((Mutex::new(shared), Condvar::new())), outbox };
         let reader = connection.clone();
         std::thread::spawn(move || {
@@ -137,7 +137,7 @@ impl Connection {
     fn wait_shared<T>(
         &self,
         deadline: Instant,
-        mut probe: impl FnMut(&mut Shared) -> Option<T>,
+        mut probe: impl FnMut(&mut ConnectionState) -> Option<T>,
     ) -> Result<Option<T>, Problem> {
         let mut shared = self.lock();
         loop {
@@ -152,7 +152,7 @@ impl Connection {
         }
     }
 
-    fn enqueue(&self, shared: &mut Shared, Command { session, method, parameters }: Command) {
+    fn enqueue(&self, shared: &mut ConnectionState, Command { session, method, parameters }: Command) {
         shared.last_id += 1;
         let mut message = json!({"id": shared.last_id, "method": method, "params": parameters});
         if !session.is_empty() {
@@ -162,7 +162,7 @@ impl Connection {
         let _unread = self.outbox.try_send(message.to_string());
     }
 
-    fn lock(&self) -> MutexGuard<'_, Shared> {
+    fn lock(&self) -> MutexGuard<'_, ConnectionState> {
         self.shared.0.lock()
     }
 }

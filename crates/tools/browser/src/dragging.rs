@@ -37,11 +37,11 @@ pub(super) fn drag(page: &Page, Joined(target, Drag { to, by_x, by_y }): OnEleme
     let (has_target, shift) = (to.is_some(), [by_x, by_y].map(|pixels| f64::from(pixels.unwrap_or_default())));
     let mut result = json!({});
     if has_target {
-        let goal = Target { selector: to, frame: target.frame, strict: target.strict, ..Target::default() };
+        let goal = Target { selector: to, frame: target.frame, ..Target::default() };
         let goal = Locator::required(&goal)?;
         // A later search could find the copy that follows the mouse. The target may be hidden until the drag begins.
         page.poll(|| page.run(&page.find(&goal, &[])?.scope, "keepDropTarget", Value::Null))?;
-        result["target"] = page.choices.borrow_mut().element.take().into();
+        result["target"] = page.element.take().into();
     } else if by_x.or(by_y).is_none() {
         return Err(Failure::invalid("give `to`, `byX` or `byY`"));
     }

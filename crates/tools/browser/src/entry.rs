@@ -1,108 +1,33 @@
 //! Decides whether a field has kept the text that was typed into it. It does no I/O.
 //!
 //! Many fields format their input, so equal texts are too much to ask. A mask may add separators and change the case.
-//! It may not lose letters or digits, or turn a number into another one.
+//! It may not add or lose letters or digits, or turn a number into another one.
 
-/// The characters with which a field hides its content.
-const BULLETS: [char; 3] = ['•', '●', '*'];
-/// A shorter number is not taken for a phone number.
-const PHONE_DIGITS_MIN: usize = 5;
+use fleet_tables::notation::CURRENCIES;
 
-/// The verdicts, from the best to the worst.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Verdict {
-    /// The field has the text, possibly in another format.
-    Kept,
-    /// The field has made a change that is usually intended, such as a prefix, a completion or a rounding.
-    Changed,
-    /// The field has lost a part of the text, or has another value.
-    Rejected,
-}
-
-/// `content` is the field's text after `typed` was entered into an empty field.
-fn judge(typed: &str, content: &str) -> Verdict {
-    let (wanted, found) = (essence(typed), essence(content));
-    if typed.trim() == content.trim() {
-        Verdict::Kept
-    } else if is_same_phone_number(typed, content) || is_same_phone_number(content, typed) && content.starts_with('0') {
-        Verdict::Changed
-    } else if let Some(verdict) = judge_numbers(typed, content) {
-        verdict
-    } else if is_regrouped(typed, content)
-        || typed.contains('@') && !content.contains('@')
-        || wanted.is_empty() && content.trim().is_empty()
-    {
-        Verdict::Rejected
-    } else if wanted == found && is_subsequence(symbols(typed), symbols(content)) {
-        Verdict::Kept
-    } else if is_subsequence(wanted.chars(), found.chars()) || is_reordered(typed, content) || is_hidden(typed, content)
-    {
-        Verdict::Changed
-    } else {
-        Verdict::Rejected
-    }
-}
-
-/// `typed` has replaced the text `before`. If that text is back, its further characters are no completion.
-pub(super) fn judge_replacement(typed: &str, before: &str, content: &str) -> Verdict {
-    let is_other_format = || {
+/// Whether `content` is `typed`, possibly in another format.
+pub(super) fn is_kept(typed: &str, content: &str) -> bool {
+    let has_same_characters = || {
         essence(typed) == essence(content)
-            || is_same_phone_number(typed, content)
-            || is_same_phone_number(content, typed)
-            || judge_numbers(typed, content).is_some()
-            || is_reordered(typed, content)
-            || is_hidden(typed, content)
+            && is_subsequence(symbols(typed), symbols(content))
+            && !is_regrouped(typed, content)
     };
-    match judge(typed, content) {
-        Verdict::Changed if content == before && !is_other_format() => Verdict::Rejected,
-        verdict => verdict,
-    }
+    typed.trim() == content.trim()
+        || is_same_number(typed, content).unwrap_or_else(|| has_same_characters() || is_padded_date(typed, content))
 }
 
-/// Whether the field has taken the decimal point of `number` for a separator of thousands, as with `1.125` and `1125`.
-pub(super) fn has_lost_decimal_mark(number: &str, content: &str) -> bool {
-    let found = readings(split_unit(content).0);
-    matches!(&readings(number)[..], [decimal, grouped] if found.contains(grouped) && !found.contains(decimal))
+/// Whether a page may take the decimal point of `number` for a separator of thousands, as in `2.375`.
+pub(super) fn has_two_readings(number: &str) -> bool {
+    matches!(&readings(number)[..], [decimal, grouped] if decimal != grouped)
 }
 
-/// Whether `content` may mean a thousand times `number`, as `2.375` does in a field that groups digits with points.
-pub(super) fn may_have_lost_decimal_mark(number: &str, content: &str) -> bool {
-    matches!(&readings(number)[..], [_, grouped] if readings(split_unit(content).0).contains(grouped))
-}
-
-/// `typed` was added to the text `before`. A mask may have replaced parts of that text, such as `dd/mm/yyyy`.
-pub(super) fn judge_addition(typed: &str, before: &str, content: &str) -> Verdict {
-    match judge(&(before.replace('_', "") + typed), content) {
-        Verdict::Rejected if content != before => judge(typed, content).max(Verdict::Changed),
-        verdict => verdict,
-    }
-}
-
-/// The text `before` was deleted. An empty field may show its mask, a zero or the prefix of a country.
-pub(super) fn judge_deletion(before: &str, content: &str) -> Verdict {
-    let is_placeholder = |word: &str| word.chars().all(|one| word.starts_with(one) && !matches!(one, '1'..='9'));
-    let is_prefix = content.starts_with('+') && essence(content).len() <= 3;
-    if essence(content).is_empty() {
-        Verdict::Kept
-    } else if content != before || is_prefix || words(content).all(is_placeholder) {
-        Verdict::Changed
-    } else {
-        Verdict::Rejected
-    }
-}
-
-/// Whether `boxes`, the joined contents of several fields, begin with `typed`.
-pub(super) fn is_code(typed: &str, content: &str, boxes: &str) -> bool {
-    let [wanted, own, all] = [typed, content, boxes].map(essence);
-    own.len() < wanted.len() && !own.is_empty() && all.starts_with(&wanted)
-}
-
-/// Whether separators in `typed` have turned its entries into `tags`. The last entry may still be the field's `content`.
-pub(super) fn are_tags(typed: &str, tags: &str, content: &str) -> bool {
-    let shown = essence(&format!("{tags}{content}"));
-    let has_separator = typed.contains([',', ';', '\n']) || typed.ends_with(' ');
-    let has_tag = words(typed).next().is_some_and(|first| essence(tags).contains(&essence(first)));
-    has_separator && has_tag && words(typed).all(|word| shown.contains(&essence(word)))
+/// An empty field may show its mask, a zero or the prefix of a country.
+pub(super) fn is_empty(content: &str) -> bool {
+    let is_placeholder = |word: &str| {
+        word.chars().all(|one| one == '0')
+            || word.len() > 1 && word.chars().all(|one| word.starts_with(one) && one.is_alphabetic())
+    };
+    content.starts_with('+') && essence(content).len() <= 3 || words(content).all(is_placeholder)
 }
 
 /// The letters and digits, in one case.
@@ -122,15 +47,6 @@ fn is_subsequence(mut part: impl Iterator<Item = char>, mut whole: impl Iterator
     part.all(|wanted| whole.any(|character| character == wanted))
 }
 
-/// As `030 123` and `+49 30 123`: the code of a country has up to three digits, and replaces the leading zeros.
-fn is_same_phone_number(national: &str, international: &str) -> bool {
-    let (own, full) = (essence(national), essence(international));
-    let code = full.strip_suffix(own.trim_start_matches('0'));
-    let is_plain = full.chars().all(|character| character.is_ascii_digit()) && own.len() >= PHONE_DIGITS_MIN;
-    let adds_code = international.starts_with('+') && !national.starts_with('+');
-    is_plain && adds_code && code.is_some_and(|code| code.len() <= 3)
-}
-
 /// Whether a mask has moved digits between the parts of a date or a time, as with `1/2/2030` and `12/20/30`.
 fn is_regrouped(typed: &str, content: &str) -> bool {
     let [own, shown] = [typed, content].map(|text| {
@@ -148,24 +64,13 @@ fn is_regrouped(typed: &str, content: &str) -> bool {
         && !own.iter().all(is_shown)
 }
 
-/// As `2030-12-31` and `31.12.2030`.
-fn is_reordered(typed: &str, content: &str) -> bool {
-    let [typed, content] = [typed, content].map(|text| {
-        let mut words: Vec<_> = words(text).map(|word| word.trim_start_matches('0')).collect();
-        words.sort_unstable();
-        words
+/// As `1.2.2030` and `01.02.2030`.
+fn is_padded_date(typed: &str, content: &str) -> bool {
+    let [own, shown] = [typed, content].map(|text| {
+        let parts = text.trim().split(['.', '/', '-']);
+        parts.map(|part| part.parse::<u16>().ok().filter(|_| part.len() <= 4)).collect::<Option<Vec<_>>>()
     });
-    typed == content
-}
-
-/// As `123456789` and `•••-••-6789`.
-fn is_hidden(typed: &str, content: &str) -> bool {
-    let is_bullet = |character: &char| BULLETS.contains(character);
-    let shown: Vec<_> = content.chars().filter(|one| one.is_alphanumeric() || is_bullet(one)).collect();
-    let fits = |text: Vec<char>| {
-        text.len() == shown.len() && text.iter().zip(&shown).all(|(own, shown)| own == shown || is_bullet(shown))
-    };
-    fits(typed.chars().collect()) || fits(words(typed).flat_map(str::chars).collect())
+    own.as_ref().is_some_and(|parts| parts.len() == 3) && own == shown && typed.trim().len() < content.trim().len()
 }
 
 /// One way to read a text as a decimal number.
@@ -178,31 +83,19 @@ struct Number {
     fraction: String,
 }
 
-/// The verdict if both texts are numbers.
-fn judge_numbers(typed: &str, content: &str) -> Option<Verdict> {
+/// `None` unless both texts are numbers.
+fn is_same_number(typed: &str, content: &str) -> Option<bool> {
     let ((own, own_unit), (shown, shown_unit)) = (split_unit(typed), split_unit(content));
     let (wanted, found) = (readings(own), readings(shown));
     if wanted.is_empty() || found.is_empty() || !own_unit.is_empty() && !own_unit.eq_ignore_ascii_case(shown_unit) {
         return None;
     }
-    let any = |test: &dyn Fn(&Number, &Number) -> bool| {
-        wanted.iter().any(|wanted| found.iter().any(|found| test(wanted, found)))
-    };
-    let is_plain = own.chars().all(|character| character.is_ascii_digit());
-    Some(if any(&|wanted, found| wanted == found) {
-        // A leading zero matters in a postal code, but not in an amount.
-        let has_lost_zero = is_plain && essence(shown).len() < own.len();
-        // The field may have chosen either meaning of `1.125`.
-        let is_open = wanted.first() != wanted.last() && (wanted != found || !shown.contains(own));
-        if has_lost_zero || is_open { Verdict::Changed } else { Verdict::Kept }
-    } else if any(&|wanted, found| is_rounded(wanted, found, decimals(shown))) {
-        Verdict::Changed
-    } else if is_plain && essence(shown).trim_start_matches('0') == own.trim_start_matches('0') {
-        // Some masks take an amount in cents, or a time without its separator.
-        Verdict::Changed
-    } else {
-        Verdict::Rejected
-    })
+
+    // A leading zero matters in a postal code, but not in an amount.
+    let has_lost_zero = own.chars().all(|character| character.is_ascii_digit()) && essence(shown).len() < own.len();
+    // The field may have chosen either meaning of `1.125`.
+    let is_open = wanted.first() != wanted.last() && (wanted != found || !shown.contains(own));
+    Some(wanted.iter().any(|number| found.contains(number)) && !has_lost_zero && !is_open)
 }
 
 /// The text without a short first or last word such as `CHF` or `kg`, and that word.
@@ -216,9 +109,9 @@ fn split_unit(text: &str) -> (&str, &str) {
 
 /// The numbers that `text` may mean. `1,234` has two, because both the comma and the point can be the decimal mark.
 fn readings(text: &str) -> Vec<Number> {
-    let text = text.trim_matches(|character: char| character.is_whitespace() || "$€£¥₺₹%_".contains(character));
+    let text = text.trim_matches(|one: char| one.is_whitespace() || CURRENCIES.contains(&one) || "%_".contains(one));
     let (is_negative, text) = match text.strip_prefix(['-', '−']) {
-        Some(rest) => (true, rest.trim_start_matches(['$', '€', '£', '¥', '₺', '₹'])),
+        Some(rest) => (true, rest.trim_start_matches(CURRENCIES)),
         None => (false, text),
     };
     let is_digits = |text: &str| text.chars().all(|character| character.is_ascii_digit());
@@ -239,47 +132,33 @@ fn readings(text: &str) -> Vec<Number> {
     ['.', ','].into_iter().filter_map(reading).collect()
 }
 
-/// The number of digits after the last point or comma.
-fn decimals(text: &str) -> usize {
-    text.rsplit_once(['.', ',']).map_or(0, |(_, rest)| rest.chars().take_while(char::is_ascii_digit).count())
-}
-
-/// Whether `found` is `wanted`, rounded or cut to some decimals.
-fn is_rounded(wanted: &Number, found: &Number, decimals: usize) -> bool {
-    let scaled = |Number { whole, fraction, .. }: &Number| {
-        format!("{whole}{fraction:0<decimals$.decimals$}").parse::<u128>().ok()
-    };
-    let is_shorter = (1..wanted.fraction.len()).contains(&decimals) && wanted.is_negative == found.is_negative;
-    is_shorter
-        && scaled(wanted).zip(scaled(found)).is_some_and(|(cut, found)| matches!(found.checked_sub(cut), Some(0 | 1)))
-}
-
 #[cfg(test)]
 mod tests {
-    use super::Verdict::{Changed, Kept, Rejected};
-    use super::{has_lost_decimal_mark, judge, judge_addition, judge_deletion, judge_replacement};
+    use super::{has_two_readings, is_empty, is_kept};
 
     #[test]
     fn formats_keep_the_text() {
         let cases = [
             ("3012345678", "(301) 234-5678"),
             ("de89370400440532013000", "DE89 3704 0044 0532 0130 00"),
+            ("1.2.2030", "01.02.2030"),
             ("31122030", "31.12.2030"),
             ("1234.5", "$ 1,234.50"),
             ("1234.5", "1.234,50 €"),
             ("-1234567", "-12,34,567"),
             ("12", "12__"),
+            ("-1234.5", "-₪1,234.50"),
             ("12", "CHF 12.00"),
             ("straße", "STRASSE"),
             ("a\r\nb ", "a\nb"),
         ];
         for (typed, content) in cases {
-            assert_eq!(judge(typed, content), Kept, "{typed} {content}");
+            assert!(is_kept(typed, content), "{typed} {content}");
         }
     }
 
     #[test]
-    fn intended_changes_are_reported() {
+    fn completions_and_roundings_are_rejected() {
         let cases = [
             ("30123", "+49 30123"),
             ("+49 30 123", "4930123"),
@@ -291,7 +170,6 @@ mod tests {
             ("1/2/30", "01/02/2030"),
             ("1:30", "01:30:00"),
             ("Ber", "Berlin"),
-            ("1.2.2030", "01.02.2030"),
             ("2030-12-31", "31.12.2030"),
             ("0.30000000000000004", "0.30"),
             ("9.9999", "10.00"),
@@ -300,7 +178,7 @@ mod tests {
             ("123456789", "•••-••-6789"),
         ];
         for (typed, content) in cases {
-            assert_eq!(judge(typed, content), Changed, "{typed} {content}");
+            assert!(!is_kept(typed, content), "{typed} {content}");
         }
     }
 
@@ -328,30 +206,18 @@ mod tests {
             ("12", "0.0120"),
         ];
         for (typed, content) in cases {
-            assert_eq!(judge(typed, content), Rejected, "{typed} {content}");
+            assert!(!is_kept(typed, content), "{typed} {content}");
         }
     }
 
     #[test]
-    fn point_of_a_number_is_its_decimal_mark() {
-        assert_eq!(["1125", "1.125,00 EUR"].map(|shown| has_lost_decimal_mark("1.125", shown)), [true; 2]);
-        assert_eq!(["1,125", "1.13", "$ 1.125"].map(|shown| has_lost_decimal_mark("1.125", shown)), [false; 3]);
+    fn three_decimals_may_be_thousands() {
+        assert_eq!(["2.375", "0.375", "2.37", "2375"].map(has_two_readings), [true, false, false, false]);
     }
 
     #[test]
-    fn restored_text_is_no_completion() {
-        assert_eq!(judge_replacement("INV-10", "INV-100", "INV-100"), Rejected);
-        assert_eq!(judge_replacement("030123", "+49 30123", "+49 30123"), Changed);
-        assert_eq!(judge_replacement("Ber", "Bonn", "Berlin"), Changed);
-    }
-
-    #[test]
-    fn additions_and_deletions_allow_for_masks() {
-        assert_eq!(judge_addition("34", "(12_) _", "(123) 4"), Kept);
-        assert_eq!(judge_addition("31", "dd/mm", "31/mm"), Changed);
-        assert_eq!(judge_addition("a", "a", "a"), Rejected);
-        assert_eq!(judge_deletion("12/30", "__/__"), Kept);
-        assert_eq!(["0.00", "dd/mm", "+49 "].map(|mask| judge_deletion(mask, mask)), [Changed; 3]);
-        assert_eq!(["Ada", "1"].map(|text| judge_deletion(text, text)), [Rejected; 2]);
+    fn empty_field_may_show_its_mask() {
+        assert_eq!(["", "__/__", "0.00", "dd/mm", "+49 "].map(is_empty), [true; 5]);
+        assert_eq!(["Ada", "A", "1", "11"].map(is_empty), [false; 4]);
     }
 }

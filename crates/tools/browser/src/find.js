@@ -1,21 +1,15 @@
 // Finds elements by the steps of `selector.rs`. The search includes open shadow trees.
 //
-// A match is an element with `grades`, one for each step. Of two matches, the first different grade decides.
+// A text that is inside a record is also inside the list of all records. So of nested elements that a text names, only
+// the innermost counts, and `A >> B` cannot take `B` from another record than that of `A`.
 
 /**
- * @typedef {object} Grade
- * @property {number} rank How well the text matches; see `RANK`.
- * @property {boolean} [isOuter] Whether a container inside this one matches as well, as in a layout table.
- * @property {boolean} [mayBeForeign] Whether the element may be in another record than the previous step names.
- */
-/**
- * @typedef {object} Match
- * @property {Element} element
- * @property {Grade[]} grades
- * @property {boolean} [isGuessed] Whether only the layout gives the element the wanted label.
+ * @typedef {object} Matches
+ * @property {Element[]} elements In the order of the page.
+ * @property {Element[][]} containers For each text that names what to search in, the elements that it names.
  */
 
-/** Ends an operation. `missing` and `waiting` allow another attempt; `invalid` does not. */
+/** Ends an operation. `missing`, `ambiguous` and `waiting` allow another attempt; `invalid` does not. */
 export class Problem {
   constructor(problem, message) {
     Object.assign(this, { problem, message });
@@ -24,31 +18,22 @@ export class Problem {
 
 const declaredLabelsOf = (element) => [...labelsOf(element), attribute(element, "placeholder")];
 
-function rankOfName(pattern, element) {
-  const rank = bestRankOf(pattern, [...namesOf(element), adjacentNameOf(element)]);
-  // The name of a row consists of its cells.
-  if (rank === RANK.words && is(element, ROW)) return Math.min(rank, rankOfContent(pattern, element));
-  return rankBetweenElements(pattern, element, rank);
+const commandAround = (element) => lineageOf(element).find((own) => is(own, COMMAND));
+
+/** Whether the pattern asks for a whole text, and the command has more than that. A card is also named by its heading. */
+function saysMore(command, { plain, whole, inner }) {
+  const wanted = plain ?? whole ?? inner;
+  if (wanted === undefined) return false;
+  const headings = byCss(command, "h1, h2, h3, h4, h5, h6").flatMap(textsOf);
+  return !matchesAny({ plain: wanted }, [...textsOf(command), undecoratedTextOf(command), ...headings].map(normalized));
 }
 
-function rankInStep(element, { role, name, label, text, has }, options) {
-  if (role && roleOf(element) !== role.toLowerCase()) return Infinity;
-  const ranks = [RANK.whole];
-  if (name) ranks.push(rankOfName(name, element));
-  if (label) ranks.push(bestRankOf(label, [...declaredLabelsOf(element), adjacentNameOf(element)]));
-  if (text) ranks.push(rankOfContent(text, element));
-  if (has.length) {
-    const inner = matchSteps(element, has, { ...options, keepsAll: true });
-    ranks.push(
-      inner.reduce((best, { grades }) => Math.min(best, Math.max(...grades.map(({ rank }) => rank))), Infinity),
-    );
-  }
-  return Math.max(...ranks);
-}
-
-function hasGuessedLabel(element, { name, label }) {
-  if (!(name || label) || !adjacentLabelOf(element)) return false;
-  return bestRankOf(label ?? name, label ? declaredLabelsOf(element) : namesOf(element)) > RANK.words;
+function fitsStep(element, { role, name, label, text, has }) {
+  if (role && roleOf(element) !== role.toLowerCase()) return false;
+  if (name && !matchesAny(name, [...namesOf(element), adjacentNameOf(element)])) return false;
+  if (label && !matchesAny(label, [...declaredLabelsOf(element), adjacentNameOf(element)])) return false;
+  if (text && (!matchesContent(text, element) || (is(element, COMMAND) && saysMore(element, text)))) return false;
+  return !has.length || matchSteps(element, has, { keepsOuter: true }).elements.length > 0;
 }
 
 function byXpath(root, xpath) {
@@ -70,108 +55,87 @@ function byRelativeCss(root, css) {
 
 /** Text alone means the innermost element that has it. A slot has no box, so its parent stands for it. */
 function byText(root, pattern) {
-  const hasText = (element) => !is(element, WITHOUT_TEXT) && bestRankOf(pattern, textsOf(element)) < Infinity;
-  const found = new Set(byCss(root, "*").filter((element) => !is(element, "slot") && hasText(element)));
+  const found = new Set(byCss(root, "*").filter((element) => !is(element, "slot") && matchesContent(pattern, element)));
   const hasInner = (element) =>
     childrenOf(element).some((child) => found.has(child) || (is(child, "slot") && hasInner(child)));
-  const rank = (element) => {
-    const own = rankOfContent(pattern, element);
-    const parent = isSeamless(element) && drawnParentOf(element);
-    // It may be a part of a longer word, or an emphasis in the text of a button.
-    const outer = parent && found.has(parent) ? rankOfContent(pattern, parent) : own;
-    return outer === RANK.inside || (parent && is(element, EMPHASIS) && is(parent, BUTTON_OR_LINK)) ? outer : own;
-  };
-  return [...found].filter((element) => !hasInner(element)).map((element) => ({ element, rank: rank(element) }));
+  const innermost = [...found].filter((element) => !hasInner(element));
+  if (pattern.expression) return innermost;
+  // An error lists the whole text that would match.
+  if (pattern.part !== undefined) return innermost.map((element) => commandAround(element) ?? phraseAround(element));
+  return innermost.filter((element) => {
+    const command = commandAround(element);
+    return command ? !saysMore(command, pattern) : !isInPhrase(element);
+  });
 }
 
-function search(root, step, options) {
+const phraseAround = (element) => lineageOf(element).find((own) => !isInPhrase(own)) ?? element;
+
+function search(root, step) {
   const { css, xpath, role, label, text } = step;
-  const candidates = () =>
-    xpath ? byXpath(root, xpath).filter((element) => !css || is(element, css)) : byRelativeCss(root, css ?? "*");
-  const found =
-    text && !(css || xpath || role || label)
-      ? byText(root, text)
-      : candidates().map((element) => ({ element, rank: rankInStep(element, step, options) }));
-  return found.filter(({ rank }) => rank < Infinity);
+  if (text && !(css || xpath || role || label)) return byText(root, text);
+  const candidates = xpath
+    ? byXpath(root, xpath).filter((element) => !css || is(element, css))
+    : byRelativeCss(root, css ?? "*");
+  return candidates.filter((element) => fitsStep(element, step));
 }
 
-/** The rank in the last step. */
-export const rankOfMatch = ({ grades }) => grades.at(-1).rank;
-
-export const mayBeForeign = ({ grades }) => grades.some((grade) => grade.mayBeForeign);
-
-/** Compares the steps that `first` has. */
-export function compareGrades(first, second) {
-  const differences = first.grades.map(({ rank, isOuter = false }, position) => {
-    const other = second.grades[position];
-    return rank - other.rank || Number(isOuter) - Number(other.isOuter ?? false);
-  });
-  return differences.find(Boolean) ?? 0;
+/** @type {(elements: Element[]) => Element[]} */
+export function innermostAmong(elements) {
+  const outer = new Set(elements.flatMap((element) => lineageOf(element).slice(1)));
+  return elements.filter((element) => !outer.has(element));
 }
 
-/** Marks the containers that have an equal or better one inside them. */
-function withOuterMarked(roots) {
-  const innerRanks = new Map();
-  for (const root of roots) {
-    for (const outer of lineageOf(root.element).slice(1)) {
-      innerRanks.set(outer, Math.min(innerRanks.get(outer) ?? Infinity, rankOfMatch(root)));
-    }
-  }
-  return roots.map((root) => {
-    const rank = rankOfMatch(root);
-    return { ...root, grades: root.grades.with(-1, { rank, isOuter: innerRanks.get(root.element) <= rank }) };
-  });
+const patternsOf = ({ name, label, text, has }) => [name, label, text, ...has.flatMap(patternsOf)].filter(Boolean);
+const searchAll = (roots, step) => [...new Set(roots.flatMap((root) => search(root, step)))];
+
+/** The matches of a step that only adds a condition to the previous one, as in `tr:has-text("Ada").open`. */
+function refined(elements, step) {
+  if (!/^:scope([.#:[]|$)/.test(step.css ?? "")) return undefined;
+  const [found, known] = [searchAll(elements, step), new Set(elements)];
+  return found.every((element) => known.has(element)) ? found : undefined;
 }
 
-/** The matches of a step inside the matches of the previous one. */
-function advance(roots, previous, step, options) {
-  const areNamed = Boolean(previous?.text || previous?.name || previous?.has.length);
-  const recordOf =
-    areNamed && !options.keepsAll
-      ? recordTest(roots.map((root) => ({ element: root.element, rank: rankOfMatch(root) })))
-      : () => "own";
-  const foundIn = (root) =>
-    search(root, step, options)
-      .map((found) => ({ ...found, record: recordOf(root, found.element) }))
-      .filter(({ record }) => record !== "other");
-  const fruitful = roots.map((root) => ({ ...root, found: foundIn(root.element) })).filter(({ found }) => found.length);
-  const matches = new Map();
-  for (const root of areNamed ? withOuterMarked(fruitful) : fruitful) {
-    for (const { element, rank, record } of root.found) {
-      const grades = [...root.grades, { rank, mayBeForeign: record === "doubtful" }];
-      const match = { element, grades, isGuessed: hasGuessedLabel(element, step) };
-      if (!matches.has(element) || compareGrades(match, matches.get(element)) < 0) matches.set(element, match);
-    }
-  }
-  return [...matches.values()];
-}
-
-function matchSteps(root, steps, options) {
-  // A container that `strict` refuses still shows where another record is, so it is dropped as late as possible.
-  const isAllowed = ({ grades }) =>
-    !options.isStrict || (grades.every(({ rank }) => rank < RANK.inside) && !mayBeForeign({ grades }));
-  let matches = [{ element: root, grades: [] }];
-  for (const [position, step] of steps.entries()) {
+/** @type {(root: Element | Document, steps: object[], options: {keepsOuter?: boolean}) => Matches} */
+function matchSteps(root, steps, { keepsOuter }) {
+  const hasIndex = steps.some(({ index }) => index !== null);
+  // A regular expression with an index counts as in Playwright, which converted workflows need.
+  const isNaming = (pattern) => !keepsOuter && !(hasIndex && pattern.expression);
+  let [elements, containers, areNamed] = [[root], [], false];
+  for (const step of steps) {
+    const same = refined(elements, step);
+    const roots = areNamed && !same ? innermostAmong(elements) : elements;
     if (step.index === null) {
-      matches = advance(matches, steps[position - 1], step, options);
+      if (areNamed && !same) containers.push(roots);
+      elements = same ?? searchAll(roots, step);
     } else {
-      const match = matches.filter(isAllowed).at(step.index);
-      matches = match ? [{ ...match, grades: [...match.grades, { rank: RANK.whole }] }] : [];
+      [elements, containers] = [[roots.at(step.index)].filter(Boolean), []];
     }
+    areNamed = (areNamed && Boolean(same)) || patternsOf(step).some(isNaming);
   }
-  return matches.filter(isAllowed);
+  return { elements: areNamed ? innermostAmong(elements) : elements, containers };
 }
 
-/** @type {(selector: {steps: object[], description: string, isStrict: boolean}, keepsAll: boolean) => Match[]} */
-export function findMatches({ steps, description, isStrict }, keepsAll) {
+/** @type {(selector: {steps: object[], description: string}, options?: {keepsOuter?: boolean}) => Matches} */
+export function findMatches({ steps, description }, options = {}) {
   try {
-    return matchSteps(document, steps, { isStrict, keepsAll });
+    return matchSteps(document, steps, options);
   } catch (error) {
     if (error.name !== "SyntaxError" && !error.message.includes("'evaluate'")) throw error;
     throw new Problem("invalid", `${description} is not a valid selector`);
   }
 }
 
-const findAll = (selector) => findMatches(selector, true).map(({ element }) => element);
+function loosened(step) {
+  const loose = (pattern) =>
+    !pattern || pattern.expression ? pattern : { part: pattern.plain ?? pattern.whole ?? pattern.inner };
+  return { ...step, name: loose(step.name), label: loose(step.label), text: loose(step.text), has: step.has.map(loosened) };
+}
 
-export const findBest = (selector) => choose(selector, {}).matches[0]?.element;
+/**
+ * The visible elements that would match if a part of a text were enough.
+ * @type {(selector: {steps: object[], description: string}) => Element[]}
+ */
+export const findSimilar = (selector) =>
+  findMatches({ ...selector, steps: selector.steps.map(loosened) }).elements.filter(isVisible);
+
+const findAll = (selector) => findMatches(selector).elements;

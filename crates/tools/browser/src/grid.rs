@@ -42,6 +42,8 @@ impl Cell {
 pub(super) struct Grid {
     /// Distinct names.
     pub(super) columns: Vec<String>,
+    /// The first row, if it gives the names only because the page marks no header. It may also be a title or a record.
+    pub(super) unmarked_header: Option<Vec<String>>,
     pub(super) rows: Vec<Vec<String>>,
 }
 
@@ -66,7 +68,8 @@ impl Grid {
         let mut texts = expand(&rows)?;
         let width = texts.iter().map(Vec::len).max().unwrap_or_default();
         texts.iter_mut().for_each(|row| row.resize(width, String::new()));
-        Ok(Self { rows: texts.split_off(header_length), columns: names(&texts, width) })
+        let rows = texts.split_off(header_length);
+        Ok(Self { rows, columns: names(&texts, width), unmarked_header: texts.pop().filter(|_| marked == 0) })
     }
 
     /// Whether this is `earlier` with further rows, as after "Show more". Rows with totals may stay at the end.
@@ -127,7 +130,7 @@ fn places(rows: &[Row]) -> Vec<i64> {
 }
 
 /// Joins the texts above each column. Empty names become `column1` and so on, and repeated ones gain a number.
-fn names(header: &[Vec<String>], width: usize) -> Vec<String> {
+pub(super) fn names(header: &[Vec<String>], width: usize) -> Vec<String> {
     let mut used = BTreeSet::new();
     let name = |column: usize| {
         let mut parts: Vec<_> =

@@ -11,6 +11,7 @@ use super::keys;
 use super::navigation::follow;
 use super::page::{Page, Place};
 use super::selector::Locator;
+use super::submission::follow_input;
 
 /// Coordinates in a viewport.
 pub(super) type Point = [f64; 2];
@@ -22,8 +23,8 @@ pub(super) fn click(
     let count @ 1..=3 = count.unwrap_or(1) else { return Err(Failure::invalid("`count` must be 1, 2 or 3")) };
     let (place, point) = reach(page, &Locator::required(&target)?, &["enabled"])?;
     let since = begin_action(page);
-    press_button(page, &place, point, button.unwrap_or_default(), count)?;
-    follow(page, &place, since, wait_until.unwrap_or_default())?;
+    let input = || press_button(page, &place, point, button.unwrap_or_default(), count);
+    follow_input(page, &place, since, wait_until.unwrap_or_default(), input)?;
     Ok(json!({}))
 }
 
@@ -31,8 +32,7 @@ pub(super) fn click(
 pub(super) fn click_on(page: &Page, locator: &Locator) -> Result<bool, Failure> {
     let (place, point) = reach(page, locator, &["enabled"])?;
     let since = begin_action(page);
-    press_button(page, &place, point, Button::Left, 1)?;
-    follow(page, &place, since, Readiness::Load)
+    follow_input(page, &place, since, Readiness::Load, || press_button(page, &place, point, Button::Left, 1))
 }
 
 pub(super) fn hover(page: &Page, Joined(target, Nothing {}): OnElement<Nothing>) -> Result<Value, Failure> {
@@ -79,8 +79,7 @@ pub(super) fn press(page: &Page, Joined(target, Press { key }): OnElement<Press>
         Ok(place)
     })?;
     let since = begin_action(page);
-    press_keys(page, &place, events)?;
-    follow(page, &place, since, Readiness::Load)?;
+    follow_input(page, &place, since, Readiness::Load, || press_keys(page, &place, events))?;
     Ok(json!({}))
 }
 

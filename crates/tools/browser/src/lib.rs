@@ -4,7 +4,6 @@
 //! `page::Page`, which has the time limit of one call. `session` owns the browser and completes every result.
 
 mod arguments;
-mod choices;
 mod connection;
 mod cookies;
 mod diagnosis;
@@ -35,6 +34,7 @@ mod selector;
 mod session;
 mod sign_in;
 mod snapshot;
+mod submission;
 mod table;
 mod tabs;
 mod typing;
@@ -71,13 +71,10 @@ pub fn server() -> Box<dyn Server> {
         "download",
         "upload",
     ];
-    // Jobs copy a missing `index` or `frame` from a snapshot as null. A doubtful match has its own warning.
+    // Jobs copy a missing `exact`, `index` or `frame` from a snapshot as null.
     let tools = with_session_tools(with_page_tools(Toolset::new(Session::default())))
-        .selectors(&finding_elements, &["selector", "role", "name", "text", "label", "css", "xpath"])
-        .selectors(&["open", "wait"], &["url"])
-        .selectors(&["evaluate"], &["frame"])
-        .selectors(&["switchTab", "closeTab"], &["index", "url", "title"])
-        .selectors(&["cookies", "deleteCookies"], &["name", "domain"]);
+        .nullable(&finding_elements, &["exact", "index", "frame"])
+        .nullable(&["evaluate"], &["argument"]);
     Box::new(tools)
 }
 
@@ -114,7 +111,7 @@ fn with_page_tools(tools: Toolset<Session>) -> Toolset<Session> {
         )
         .tool(
             "table",
-            "Reads a table. Returns `columns`, `rows` as objects, `count`, `pages` and `more`.",
+            "Reads a table. Returns `columns`, `rows` as objects, `count`, `pages`, `more` and `setAside`.",
             on_page(table::read),
         )
         .tool(

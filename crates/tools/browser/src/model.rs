@@ -103,6 +103,10 @@ pub(super) struct Model {
     pub(super) acted_at: u64,
     /// Dialogs that no result has reported.
     pub(super) dialogs: Vec<Value>,
+    /// Whether a question was cancelled for lack of a response, and no call has failed for it yet.
+    pub(super) has_unanswered_question: bool,
+    /// The argument `allowErrorStatus` of the latest `open`.
+    pub(super) allows_error_status: bool,
     /// The session and node of the field that last asked for files, and whether it allows several.
     pub(super) file_chooser: Option<(String, Value, bool)>,
     /// A response that waits for a decision.
@@ -276,6 +280,7 @@ impl Model {
         let response = next.as_ref().or(self.usual_response.as_ref());
         let is_question = event["type"] == "confirm" || event["type"] == "prompt";
         let accept = response.map_or(!is_question, |response| response.accept != Some(false));
+        self.has_unanswered_question |= is_question && response.is_none();
         let entry =
             response.and_then(|response| response.text.clone()).unwrap_or_else(|| text(&event["defaultPrompt"]));
         if self.dialogs.len() < DIALOGS_MAX {

@@ -22,6 +22,7 @@ pub(super) fn open(page: &Page, address: Option<&str>, wants_tab: bool, options:
         Some(tab) if !wants_tab => tab,
         _ => tabs::activate(page, tabs::create(page)?)?,
     };
+    page.connection.model(|model| model.allows_error_status = options.allow_error_status == Some(true));
     let Some(address) = address else { return Ok(json!({"status": null})) };
     let (since, action) = (now(page), format!("cannot open {}", url::without_credentials(address)));
     let response =
@@ -139,9 +140,32 @@ fn settle(
         let unreachable = main.and_then(|frame| frame.unreachable_url.clone());
         (!any(model, &is_busy)).then(|| (any(model, &|frame| frame.committed_at > since), unreachable))
     })?;
-    match unreachable {
-        Some(address) => Err(network_failure("cannot open the page", &url::without_credentials(&address))),
-        None => Ok(is_new),
+    if let Some(address) = unreachable {
+        return Err(network_failure("cannot open the page", &url::without_credentials(&address)));
+    }
+    check_status(page, tab, since)?;
+    Ok(is_new)
+}
+
+/// Fails if the tab has opened an error page since a time.
+fn check_status(page: &Page, tab: &str, since: u64) -> Result<(), Failure> {
+    let needs_check = page.connection.model(|model| {
+        let is_new = model.frames.get(tab).is_some_and(|frame| frame.committed_at > since);
+        is_new && model.current_tab == tab && !model.allows_error_status
+    });
+    if !needs_check {
+        return Ok(());
+    }
+
+    match page.enter(&[]).and_then(|place| page.run(&place.scope, "status", Value::Null)).map(|status| status.as_u64())
+    {
+        Ok(Some(status @ 400..)) => Err(status_failure(
+            "the action has opened an error page (to accept it, give `allowErrorStatus` to `open`)",
+            status,
+        )),
+        // The page may already be on its way to another one.
+        Ok(_) | Err(Problem::Pending(_)) => Ok(()),
+        Err(Problem::Final(failure)) => Err(failure),
     }
 }
 

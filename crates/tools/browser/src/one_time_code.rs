@@ -6,7 +6,7 @@ mod totp;
 
 use std::time::Duration;
 
-use fleet_tool_server::{Failure, FailureKind, WarningKind, with_warnings};
+use fleet_tool_server::{Failure, FailureKind};
 use fleet_tool_support::joined::Joined;
 use serde_json::{Value, json};
 
@@ -17,6 +17,7 @@ use super::keys;
 use super::navigation::follow;
 use super::page::{Page, Place};
 use super::selector::Locator;
+use super::submission::follow_input;
 use totp::{Generator, Settings};
 
 /// The time for a page to show the digits that it has received.
@@ -33,7 +34,7 @@ pub(super) fn type_code(
     let generator = Generator::new(&secret, Settings { digits, period_seconds: period, algorithm })?;
     let (locator, last_key) = (Locator::required(&target)?, press.as_deref().map(keys::events).transpose()?);
     let place = page.poll(|| {
-        let place = page.find_for_action(&locator, &["control", "visible"])?;
+        let place = page.find_for_action(&locator, &["any", "control", "visible"])?;
         page.run(&place.scope, "findCodeFields", json!({"digits": generator.digits}))?;
         Ok(place)
     })?;
@@ -53,23 +54,16 @@ pub(super) fn type_code(
     }
     verify_last_digit(page, &place, &code)?;
     let Some(last_key) = last_key else { return Ok(json!({})) };
-    let obstacle = match page.within(CHECK_LIMIT).poll(|| page.run(&place.scope, "focusLastCodeField", Value::Null)) {
-        Ok(reason) => reason.as_str().map(str::to_owned),
-        Err(Problem::Pending(failure)) => Some(failure.message),
+    // A page that has already taken the code needs no key.
+    let has_field = match page.within(CHECK_LIMIT).poll(|| page.run(&place.scope, "focusLastCodeField", Value::Null)) {
+        Ok(has_field) => has_field == true,
+        Err(Problem::Pending(_)) => false,
         Err(Problem::Final(failure)) => return Err(failure),
     };
     let page = &page.renewed();
-    if obstacle.is_none() {
-        press_keys(page, &place, last_key)?;
-    }
-    let has_left = follow(page, &place, since, Readiness::Load)?;
-    Ok(match obstacle.filter(|_| !has_left) {
-        Some(reason) => with_warnings(
-            json!({}),
-            [WarningKind::Unconfirmed.warning(format!("the key in `press` was left out: {reason}"))],
-        ),
-        None => json!({}),
-    })
+    let input = || if has_field { press_keys(page, &place, last_key) } else { Ok(()) };
+    follow_input(page, &place, since, Readiness::Load, input)?;
+    Ok(json!({}))
 }
 
 /// A page that has taken the code may clear or remove its fields, so only the lack of one digit is a failure.

@@ -2,13 +2,21 @@
 
 /** A longer result cannot be returned, so the page does not send it. */
 const CHARACTERS_MAX = 2 ** 20;
-/** Fields that take a value and not a sequence of keys. */
-const PICKERS = ["color", "date", "datetime-local", "month", "range", "time", "week"];
+/** The only spelling that each type of field accepts. All but `number` take a value and not a sequence of keys. */
+const SPELLINGS = new Map([
+  ["number", "a number such as 1234.5, with a point and no groups or unit"],
+  ["range", "a number such as 2.5 that is one of the slider's steps"],
+  ["date", "a date such as 2030-12-31"],
+  ["datetime-local", "a date and time such as 2030-12-31T14:30"],
+  ["month", "a month such as 2030-12"],
+  ["week", "a week such as 2030-W52"],
+  ["time", "a time such as 14:30"],
+  ["color", "a color such as #ff8800"],
+]);
 export const TEXT_FIELD =
   "textarea, input:not([type=checkbox], [type=radio], [type=file], [type=image], " + BUTTON_INPUT + ")";
-const MENTIONS_MAX = 5;
-/** The number of ancestors of a field that may hold its tags, or the other boxes of its code. */
-const WIDGET_DEPTH = 3;
+/** The time in which a dialog may close after a click. */
+const CLOSING_MS = 2_000;
 const CHECKABLE = "input:is([type=checkbox], [type=radio]), [aria-checked]";
 
 export const problem = (kind, state) => new Problem(kind, `${globalThis.chosenAs} ${state}`);
@@ -40,39 +48,15 @@ export function chosen() {
   return globalThis.chosen;
 }
 
-function listOf(elements) {
-  const rest = elements.length > MENTIONS_MAX ? ` and ${elements.length - MENTIONS_MAX} more` : "";
-  return elements.slice(0, MENTIONS_MAX).map(mentionOf).join(", ") + rest;
-}
-
-const ambiguityOf = (found, description) =>
-  `${found.length} elements match ${description} equally well: ${listOf(found)}`;
-
-function absence(selector) {
-  const near = selector.isStrict && choose({ ...selector, isStrict: false }, {}).matches[0];
-  const place = near && mayBeForeign(near) ? "in what may be another record:" : "inside a word or number of";
-  const hint = near ? ` (\`strict\` ignores the match ${place} ${mentionOf(near.element)})` : "";
-  return new Problem("missing", `no element matches ${selector.description}${hint}`);
-}
-
-/** Whether the last action was in the open dialog, and so may close it. */
-const mayBeClosing = () => Boolean(globalThis.actedOn?.isConnected) && isReachable(globalThis.actedOn);
-
-/** The warnings about a choice, in which `found` are the equal candidates. */
-function doubtsAbout({ matches: [match], passedOver }, found, isBehind, description) {
-  const mention = () => mentionOf(found[0]);
-  const doubts = [];
-  if (found.length > 1) doubts.push(`${ambiguityOf(found, description)}; the first was used`);
-  if (match.grades.some(({ rank }) => rank === RANK.inside)) {
-    doubts.push(`${description} matches only inside a word or number: ${mention()}`);
+/** After a search with the need `any`: fails unless all matches are parts of one thing, such as the boxes of a code. */
+export function requireParts(isPart) {
+  if (globalThis.matched.length > 1 && !globalThis.matched.every(isPart)) {
+    throw ambiguity(globalThis.matched, globalThis.chosenAs);
   }
-  if (mayBeForeign(match)) doubts.push(`${description} matches in what may be another record: ${mention()}`);
-  if (passedOver && compareGrades(passedOver, match) < 0 && match.grades.some(({ rank }) => rank > RANK.line)) {
-    doubts.push(`${description} matches ${mentionOf(passedOver.element)} behind a dialog better than ${mention()}`);
-  }
-  if (isBehind) doubts.push(`${description} is behind a dialog: ${mention()}`);
-  return doubts;
 }
+
+/** Whether the last action was on this element a moment ago, and so its dialog may be closing. */
+const mayBeClosing = (element) => element === globalThis.actedOn && performance.now() - globalThis.actedAt < CLOSING_MS;
 
 /** A label stands for its field. */
 function controlOf(element) {
@@ -81,29 +65,13 @@ function controlOf(element) {
   return label.control ?? byCss(document, FORM_FIELD).find((field) => adjacentLabelOf(field) === label) ?? element;
 }
 
-/** The elements of equal matches. A label between a box and a field names the one that suits the tool. */
+/** The matches that the tool can operate. A label between a box and a field names the one that suits the tool. */
 function candidatesOf(matches, needs) {
-  const all = [...new Set(matches.map(({ element }) => (needs.includes("control") ? controlOf(element) : element)))];
-  if (!matches.every(({ isGuessed }) => isGuessed)) return all;
-  const suitable = all.filter((element) => unmetNeed(element, needs)?.kind !== "invalid");
-  return suitable.length ? suitable : all;
+  const all = needs.includes("control") ? [...new Set(matches.map(controlOf))] : matches;
+  return preferring(all, (element) => unmetNeed(element, needs)?.kind !== "invalid");
 }
 
 const contentOf = (field) => (is(field, TEXT_FIELD) ? field.value : textOf(field));
-
-/** The places to which a field may pass its text: the tags before it, or the boxes after it. */
-function surroundingsOf(field) {
-  const widget =
-    lineageOf(field)
-      .slice(0, WIDGET_DEPTH + 1)
-      .findLast((own) => !is(own, "form, body, html")) ?? field;
-  const boxes = byCss(widget, TEXT_FIELD);
-  const following = boxes.slice(boxes.indexOf(field)).map(contentOf);
-  const range = new Range();
-  range.selectNodeContents(widget);
-  if (widget !== field && widget.contains(field)) range.setEndBefore(field);
-  return { code: following.every((text) => text.length <= 6) ? following.join("") : "", tags: range.toString() };
-}
 
 function notifyChange(element) {
   for (const name of ["input", "change"]) element.dispatchEvent(new Event(name, { bubbles: true, composed: true }));
@@ -146,36 +114,34 @@ export function middleOf(element) {
 }
 
 export const OPERATIONS = {
-  /** With `mayWait`, a doubtful match is provisional, and has an `element` only if it could be used as it is. */
-  find({ selector, isAction, needs, mayWait }) {
-    const { description, isStrict } = selector;
-    const wantsControl = needs.includes("control");
-    const purpose = { isAction, isPointing: isAction && !wantsControl };
-    const choice = choose(selector, purpose);
-    if (!choice.matches.length) throw absence(selector);
-    const found = candidatesOf(choice.matches, needs);
-    const [element, isRefused] = [found[0], isStrict && found.length > 1];
-    // The mouse has its own test for covers. Keys and values would reach the field through a dialog.
-    const isBehind = isAction && wantsControl && isVisible(element) && !isReachable(element);
+  /** Chooses the element, and returns its description. With the need `any`, the first of several is enough. */
+  find({ selector, isAction, needs }) {
+    const { elements, hasHiddenTwin } = choose(selector, isAction);
+    const found = candidatesOf(elements, needs);
+    if (!found.length) throw absence(selector);
+    if (found.length > 1 && !needs.includes("any")) throw ambiguity(found, selector.description);
+
+    const [element] = found;
+    Object.assign(globalThis, { chosen: element, matched: found, chosenAs: selector.description });
     const unmet = unmetNeed(element, needs);
-    // A page may show its old and its new content for a moment.
-    const isUnsettled = isRefused || isBehind || (Boolean(choice.passedOver) && mayBeClosing());
-    const isProvisional = mayWait && (isUnsettled || isPartial(choice.matches[0], selector, purpose));
-    if (isProvisional && (isUnsettled || unmet)) return { isProvisional };
-    if (isRefused) {
-      const advice = "narrow the selector, or choose one with `index`";
-      throw new Problem("invalid", `${ambiguityOf(found, description)}; ${advice}`);
-    }
-    Object.assign(globalThis, { chosen: element, chosenAs: description });
     if (unmet) throw problem(unmet.kind, unmet.state);
-    if (isBehind && isStrict) throw problem("waiting", "is behind a dialog");
-    const warnings = doubtsAbout(choice, found, isBehind, description);
-    return { element: descriptionOf(element), warnings, isProvisional };
+    // The mouse has its own test for covers. Keys and values would reach the field through a dialog.
+    if (isAction && needs.includes("control") && isVisible(element) && !isReachable(element)) {
+      throw problem("waiting", "is behind a dialog");
+    }
+    if (isAction && hasHiddenTwin && !needs.includes("control") && mayBeClosing(element)) {
+      throw problem("waiting", "is in a dialog that may be closing");
+    }
+    return descriptionOf(element);
   },
 
   absent({ selector, mayBeHidden }) {
     if (findAll(selector).some((element) => !mayBeHidden || isVisible(element))) {
       throw new Problem("waiting", `${selector.description} is still ${mayBeHidden ? "visible" : "present"}`);
+    }
+    // A part of a text never matches, so it would count as gone from the start.
+    if (findSimilar(selector).length) {
+      throw new Problem("waiting", `a similar element is still visible, although ${absence(selector).message}`);
     }
   },
 
@@ -232,16 +198,21 @@ export const OPERATIONS = {
   },
 
   /** Prepares a field for `value`. Its `state` is `done` if it has the value, `end` if the cursor must move, or `ready`. */
-  prepare({ value, clear, mayMoveOn }) {
+  prepare({ value, clear, mayMoveOn, needsPoint }) {
     const field = chosen();
+    if (needsPoint && !is(field, "[type=number], [type=range]")) {
+      const advice = "write `value` as a text with the page's decimal mark";
+      throw problem("invalid", `may take the point for a separator of thousands; ${advice}`);
+    }
     OPERATIONS.focus();
     const before = contentOf(field);
-    const isPicker = is(field, "input") && PICKERS.includes(field.type);
+    const spelling = is(field, "input") && SPELLINGS.get(field.type);
+    const isPicker = spelling && field.type !== "number";
     // The browser would drop or cut such a value silently. The messages omit the value, which may be a password.
-    if (isPicker || field.type === "number") {
+    if (spelling) {
       const trial = Object.assign(field.cloneNode(), { value });
       if (trial.value !== value.toLowerCase() && trial.value !== value)
-        throw problem("invalid", `does not accept this value: its type is \`${field.type}\``);
+        throw problem("invalid", `does not accept this value: its type is \`${field.type}\`, so write ${spelling}`);
     } else if (field.maxLength >= (mayMoveOn ? 2 : 0) && value.length + (clear ? 0 : field.value.length) > field.maxLength) {
       throw problem("invalid", `accepts at most ${field.maxLength} characters`);
     }
@@ -263,22 +234,26 @@ export const OPERATIONS = {
     return { state: "ready", before };
   },
 
-  /** The field after the input. See `Field` in `typing.rs`. */
-  entered() {
+  /** The content of the field after a number of `keys`. A box for one character passes further keys to its neighbors. */
+  entered({ keys }) {
     const field = chosen();
-    const isTiny = (element) => getComputedStyle(element).overflow !== "visible" && element.offsetHeight <= 2;
-    const isProxy = !field.checkVisibility({ opacityProperty: true }) || lineageOf(field).slice(0, 2).some(isTiny);
-    const isCompleting = field.selectionStart > 0 && field.selectionEnd > field.selectionStart;
-    const [isMultiline, isNumeric] = [!is(field, "input"), is(field, "[type=number], [type=range]")];
-    return { content: contentOf(field), ...surroundingsOf(field), isMultiline, isNumeric, isCompleting, isProxy };
+    if (keys < 2 || contentOf(field).length !== 1) return contentOf(field);
+    const rows = lineageOf(field).map((group) => byCss(group, TEXT_FIELD).filter(isVisible));
+    const boxes = rows.map((row) => row.slice(row.indexOf(field)).slice(0, keys)).find((row) => row.length === keys);
+    return boxes?.every((box) => box.value.length === 1) ? boxes.map(contentOf).join("") : contentOf(field);
   },
 
   select({ values, position }) {
     const list = chosen();
     const options = [...list.options];
-    const byText = (value) =>
-      options.find((option) => rankOf({ whole: value }, option.label) === RANK.whole) ??
-      options.find((option) => rankOf({ part: value }, option.label) === RANK.whole);
+    const byText = (value) => {
+      const alike = options.filter((option) => folded(option.label) === folded(value));
+      const found = preferring(alike, (option) => normalized(option.label) === normalized(value));
+      if (found.some((option) => option.value !== found[0].value)) {
+        throw problem("invalid", `has ${found.length} options ${JSON.stringify(value)}; give the value or \`position\``);
+      }
+      return found[0];
+    };
     const wanted =
       position === null
         ? values.map((value) => options.find((option) => option.value === value) ?? byText(value))

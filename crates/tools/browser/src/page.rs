@@ -9,11 +9,10 @@ use std::time::{Duration, Instant};
 use fleet_tool_server::{Failure, FailureKind};
 use serde_json::{Value, json};
 
-use super::choices::Choices;
 use super::connection::{Connection, Problem};
 use super::model::{Command, Model, Target, text};
 use super::script;
-use super::selector::{self, Locator, Selector, Standing};
+use super::selector::{self, Locator, Selector};
 
 /// The time after the limit in which an attempt may still end. It separates a missing element from a page that hangs.
 const GRACE: Duration = Duration::from_secs(3);
@@ -24,8 +23,7 @@ const SCRIPT: &str = concat!(
     "function (operation, argument) {\n",
     include_str!("script/dom.js"),
     include_str!("script/text.js"),
-    include_str!("script/rank.js"),
-    include_str!("script/records.js"),
+    include_str!("script/matching.js"),
     include_str!("script/labels.js"),
     include_str!("script/names.js"),
     include_str!("script/layers.js"),
@@ -51,6 +49,7 @@ const SCRIPT: &str = concat!(
     include_str!("dragging.js"),
     include_str!("scrolling.js"),
     include_str!("snapshot.js"),
+    include_str!("submission.js"),
     include_str!("one_time_code/fields.js"),
     include_str!("sign_in/storage.js"),
     "})();\n",
@@ -64,8 +63,8 @@ pub(super) struct Page<'a> {
     pub(super) downloads: &'a Path,
     limit: Duration,
     pub(super) deadline: Instant,
-    /// Shared with the copies that have another limit.
-    pub(super) choices: Rc<RefCell<Choices>>,
+    /// The description of the element that the call's arguments name. The copies with another limit share it.
+    pub(super) element: Rc<RefCell<Option<Value>>>,
 }
 
 /// The document of one frame. Scripts run in an isolated world, whose built-in functions the page cannot replace.
@@ -90,22 +89,14 @@ enum Purpose {
     Observation,
 }
 
-/// The outcome of one search.
-struct Choice {
-    /// The description of the match, unless it cannot be used yet.
-    element: Option<Value>,
-    /// Whether the call still waits for a better match.
-    is_provisional: bool,
-}
-
 impl<'a> Page<'a> {
     pub(super) fn new(connection: &'a Connection, downloads: &'a Path, limit: Duration) -> Self {
-        Self { connection, downloads, limit, deadline: Instant::now() + limit, choices: Rc::default() }
+        Self { connection, downloads, limit, deadline: Instant::now() + limit, element: Rc::default() }
     }
 
     /// The same page with a limit that begins now.
     pub(super) fn within(&self, limit: Duration) -> Self {
-        Self { choices: Rc::clone(&self.choices), ..Self::new(self.connection, self.downloads, limit) }
+        Self { element: Rc::clone(&self.element), ..Self::new(self.connection, self.downloads, limit) }
     }
 
     /// The same page with its whole limit again.
@@ -155,6 +146,10 @@ impl<'a> Page<'a> {
     }
 
     fn expired(&self, kind: FailureKind, state: &str) -> Failure {
+        // Waiting longer is no advice for a wrong argument.
+        if kind == FailureKind::Invalid {
+            return Failure::invalid(state);
+        }
         Failure::new(kind, format!("{state} after {} s", self.limit.as_secs_f64()))
     }
 
@@ -193,86 +188,16 @@ impl<'a> Page<'a> {
     fn find_for(&self, purpose: Purpose, locator: &Locator, needs: &[&str]) -> Result<Place, Problem> {
         let place = self.enter(&locator.frames)?;
         let selector = locator.element.as_ref().ok_or_else(selector::missing)?;
-        self.report(selector, self.choose(&place.scope, selector, purpose, needs)?);
+        let description = self.choose(&place.scope, selector, purpose, needs)?;
+        if selector.is_subject {
+            self.element.replace(Some(description));
+        }
         Ok(place)
     }
 
-    /// Finds an element and returns what `look` sees in it. A provisional match is looked at too, because it may be a
-    /// message that is gone before the wait for a better match ends.
-    pub(super) fn observe<T>(
-        &self,
-        locator: &Locator,
-        needs: &[&str],
-        look: impl Fn(&Scope) -> Result<T, Problem>,
-    ) -> Result<T, Problem> {
-        let selector = locator.element.as_ref().ok_or_else(selector::missing)?;
-        let (mut latest, mut described) = (None, None);
-        loop {
-            let attempt = self.enter(&locator.frames).and_then(|Place { scope, .. }| {
-                let Choice { element, is_provisional } = self.search(&scope, selector, Purpose::Observation, needs)?;
-                // Each further look at the same match could come just after the page has emptied it.
-                if element.is_some() && element != described {
-                    latest = Some(look(&scope)?);
-                    described.clone_from(&element);
-                    self.report(selector, element);
-                }
-                Ok(is_provisional)
-            });
-            let is_provisional = match attempt {
-                Err(Problem::Pending(_)) if latest.is_some() => self.may_wait(selector),
-                attempt => attempt?,
-            };
-            match latest {
-                Some(seen) if !is_provisional => return Ok(seen),
-                _ => self.pause(),
-            }
-        }
-    }
-
-    /// Makes the best match the element of `scope`, and returns its description.
-    fn choose(
-        &self,
-        scope: &Scope,
-        selector: &Selector,
-        purpose: Purpose,
-        needs: &[&str],
-    ) -> Result<Option<Value>, Problem> {
-        loop {
-            match self.search(scope, selector, purpose, needs)? {
-                Choice { is_provisional: true, .. } => self.pause(),
-                Choice { element, .. } => return Ok(element),
-            }
-        }
-    }
-
-    fn search(&self, scope: &Scope, selector: &Selector, purpose: Purpose, needs: &[&str]) -> Result<Choice, Problem> {
-        let (is_action, may_wait) = (purpose == Purpose::Action, self.may_wait(selector));
-        let request = json!({"selector": selector, "isAction": is_action, "needs": needs, "mayWait": may_wait});
-        let mut found = self.run(scope, "find", request)?;
-        let is_provisional = found["isProvisional"] == true;
-        if selector.standing == Standing::Subject {
-            let mut choices = self.choices.borrow_mut();
-            let search = choices.search(&selector.description);
-            if is_provisional {
-                search.note_provisional(Instant::now());
-            }
-            if let Some(warnings) = found["warnings"].as_array() {
-                search.warnings.clone_from(warnings);
-            }
-        }
-        Ok(Choice { element: found.get_mut("element").map(Value::take), is_provisional })
-    }
-
-    fn may_wait(&self, selector: &Selector) -> bool {
-        selector.standing == Standing::Subject
-            && self.choices.borrow_mut().search(&selector.description).may_wait(Instant::now(), self.deadline)
-    }
-
-    /// Puts the element of the call's subject into the result.
-    fn report(&self, selector: &Selector, element: Option<Value>) {
-        if selector.standing == Standing::Subject {
-            self.choices.borrow_mut().element = element;
-        }
+    /// Makes the only match the element of `scope`, and returns its description.
+    fn choose(&self, scope: &Scope, selector: &Selector, purpose: Purpose, needs: &[&str]) -> Result<Value, Problem> {
+        self.run(scope, "find", json!({"selector": selector, "isAction": purpose == Purpose::Action, "needs": needs}))
     }
 
     /// Runs an operation of `operations.js`.
@@ -291,6 +216,8 @@ impl<'a> Page<'a> {
         let message = text(&result["message"]);
         match result["problem"].as_str() {
             Some("missing") => Err(Problem::pending(FailureKind::NotFound, message)),
+            // A page may show its old and its new content for a moment.
+            Some("ambiguous") => Err(Problem::pending(FailureKind::Invalid, message)),
             Some("waiting") => Err(Problem::pending(FailureKind::Timeout, message)),
             Some(_) => Err(Failure::invalid(message).into()),
             None => Ok(result["value"].take()),

@@ -40,6 +40,7 @@ pub(super) fn wait(page: &Page, Joined(target, arguments): OnElement<Wait>) -> R
     });
     match outcome {
         Ok(()) => Ok(json!({"found": true})),
+        Err(Problem::Pending(failure)) if failure.kind == FailureKind::Invalid => Err(failure),
         Err(Problem::Pending(_)) if optional == Some(true) => Ok(json!({"found": false})),
         Err(Problem::Pending(failure)) => Err(Failure { kind: FailureKind::Timeout, ..failure }),
         Err(Problem::Final(failure)) => Err(failure),
@@ -56,9 +57,9 @@ fn check_state(page: &Page, locator: &Locator, state: ElementState) -> Result<()
         Err(problem) => Err(problem),
     };
     match state {
-        ElementState::Visible => page.observe(locator, &["visible"], |_| Ok(())),
-        ElementState::Enabled => page.observe(locator, &["visible", "enabled"], |_| Ok(())),
-        ElementState::Attached => page.observe(locator, &[], |_| Ok(())),
+        ElementState::Visible => page.find(locator, &["any", "visible"]).map(drop),
+        ElementState::Enabled => page.find(locator, &["visible", "enabled"]).map(drop),
+        ElementState::Attached => page.find(locator, &["any"]).map(drop),
         ElementState::Hidden => absent(true),
         ElementState::Detached => absent(false),
     }
@@ -75,7 +76,7 @@ pub(super) fn read(
         "selector": locator.element, "property": property, "attribute": attribute, "offset": offset, "limit": limit,
     });
     let run = |place: Place, operation| page.run(&place.scope, operation, options.clone());
-    let observe = |needs: &[&str]| page.observe(&locator, needs, |scope| page.run(scope, "read", options.clone()));
+    let observe = |needs: &[&str]| run(page.find(&locator, needs)?, "read");
     let value = page.poll(|| match (&locator.element, property) {
         _ if is_all => run(page.enter(&locator.frames)?, "readAll"),
         (None, _) => run(page.enter(&locator.frames)?, "readPage"),

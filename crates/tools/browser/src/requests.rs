@@ -1,7 +1,6 @@
 //! The requests for data that the scripts of one document have open. It does no I/O.
 //!
-//! An open request may bring the rows of a table. But a page may also keep one open for news, and only time tells the
-//! two apart. So a request that has outlasted one wait is overdue, and is not awaited again.
+//! An open request may bring the rows of a table, so `table` waits for it.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +15,6 @@ enum State {
     Awaited,
     /// The number of received parts of the response to a `fetch`. If no script reads it, it may never end.
     Answered(usize),
-    Overdue,
 }
 
 #[derive(Default)]
@@ -49,25 +47,12 @@ impl Requests {
         self.open.values().map(|state| if let State::Answered(parts) = state { *parts } else { 0 }).sum()
     }
 
-    pub(super) fn has_overdue(&self) -> bool {
-        self.open.values().any(|state| *state == State::Overdue)
-    }
-
-    pub(super) fn mark_overdue(&mut self) {
-        self.forget_answered();
-        self.open.values_mut().for_each(|state| *state = State::Overdue);
-    }
-
     fn add(&mut self, id: String) {
         if self.open.len() == REQUESTS_MAX {
-            self.forget_answered();
+            self.open.retain(|_, state| *state == State::Awaited);
         }
         if self.open.len() < REQUESTS_MAX {
             self.open.insert(id, State::Awaited);
         }
-    }
-
-    fn forget_answered(&mut self) {
-        self.open.retain(|_, state| !matches!(state, State::Answered(_)));
     }
 }

@@ -19,23 +19,13 @@ pub(super) struct Locator {
 
 /// Each step searches inside the matches of the previous one.
 #[derive(Clone, Serialize)]
-#[serde(rename_all = "camelCase")]
 pub(super) struct Selector {
     steps: Vec<Step>,
     /// The selector in messages.
     pub(super) description: String,
+    /// Whether it names what the call is about, so that the result describes its element.
     #[serde(skip)]
-    pub(super) standing: Standing,
-    is_strict: bool,
-}
-
-/// What a selector means to its call.
-#[derive(Clone, Copy, PartialEq)]
-pub(super) enum Standing {
-    /// It names what the call is about. The call waits for a better match, and reports its doubts.
-    Subject,
-    /// It serves a further search, such as that for the next page. The best match is used at once.
-    Auxiliary,
+    pub(super) is_subject: bool,
 }
 
 /// Conditions that an element must all meet.
@@ -53,11 +43,13 @@ struct Step {
     index: Option<i32>,
 }
 
+/// See `Pattern` in `script/matching.js`.
 #[derive(Clone, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 enum Pattern {
-    Part(String),
+    Plain(String),
     Whole(String),
+    Inner(String),
     /// A regular expression and its flags.
     Expression(String, String),
 }
@@ -65,7 +57,7 @@ enum Pattern {
 impl Locator {
     /// The element is optional.
     pub(super) fn new(target: &Target) -> Result<Self, Failure> {
-        let Target { selector, role, name, text, label, css, xpath, exact, index, strict, frame, .. } = target;
+        let Target { selector, role, name, text, label, css, xpath, exact, index, frame, .. } = target;
         let given = [
             ("", selector),
             ("role=", role),
@@ -80,8 +72,9 @@ impl Locator {
         if name.is_some() && role.is_none() {
             return Err(Failure::invalid("`name` needs `role`; for the attribute `name`, use `css: '[name=...]'`"));
         }
-        let pattern =
-            |text: &Option<String>| text.clone().map(if *exact == Some(true) { Pattern::Whole } else { Pattern::Part });
+        let pattern = |text: &Option<String>| {
+            text.clone().map(if *exact == Some(true) { Pattern::Whole } else { Pattern::Plain })
+        };
         let (css, xpath, role) = (css.clone(), xpath.clone(), role.clone());
         let [name, text, label] = [name, text, label].map(pattern);
         let mut own = Step { css, xpath, role, name, text, label, ..Step::default() };
@@ -97,9 +90,9 @@ impl Locator {
             steps.extend(index.map(|index| Step { index: Some(index), ..Step::default() }));
             let parts = given.iter().map(|(key, value)| format!("{key}{value}"));
             let parts: Vec<_> = parts.chain(index.map(|index| format!("index={index}"))).collect();
-            Selector::new(steps, &parts.join(" "))
+            Selector { is_subject: true, ..Selector::new(steps, &parts.join(" ")) }
         });
-        Ok(Self { frames: frames(frame.as_deref())?, element }.with_mode(Standing::Subject, *strict == Some(true)))
+        Ok(Self { frames: frames(frame.as_deref())?, element })
     }
 
     pub(super) fn required(target: &Target) -> Result<Self, Failure> {
@@ -108,12 +101,8 @@ impl Locator {
 
     /// A copy for a search after the action, which must neither fail the call nor change its result.
     pub(super) fn auxiliary(&self) -> Self {
-        self.with_mode(Standing::Auxiliary, false)
-    }
-
-    fn with_mode(&self, standing: Standing, is_strict: bool) -> Self {
-        let copy = |selector: &Selector| Selector { standing, is_strict, ..selector.clone() };
-        Self { frames: self.frames.iter().map(copy).collect(), element: self.element.as_ref().map(copy) }
+        let element = self.element.clone().map(|element| Selector { is_subject: false, ..element });
+        Self { frames: self.frames.clone(), element }
     }
 }
 
@@ -123,7 +112,7 @@ impl Selector {
     }
 
     fn new(steps: Vec<Step>, description: &str) -> Self {
-        Self { steps, description: format!("`{description}`"), standing: Standing::Auxiliary, is_strict: false }
+        Self { steps, description: format!("`{description}`"), is_subject: false }
     }
 }
 
@@ -185,7 +174,7 @@ fn css(mut text: &str, depth: usize) -> Option<Vec<Step>> {
         let any = if own.is_empty() || own.ends_with([' ', '>', '+', '~']) { "*" } else { "" };
         let mut step = Step { css: Some(own + any), ..Step::default() };
         match class {
-            ":has-text(" => step.text = Some(Pattern::Part(unquoted(argument)?)),
+            ":has-text(" => step.text = Some(unquoted(argument).map(Pattern::Inner).or_else(|| expression(argument))?),
             ":text-is(" => step.text = Some(Pattern::Whole(unquoted(argument)?)),
             _ if depth < NESTING_MAX => step.has = css(argument, depth + 1)?,
             _ => return None,
@@ -235,22 +224,21 @@ fn role(body: &str) -> Option<Step> {
         Some((role, rest)) => {
             let [attribute, ""] = split(rest, "]")[..] else { return None };
             let name = attribute.trim().strip_prefix("name")?.trim_start().strip_prefix('=')?.trim();
-            let part = name.strip_suffix('i').and_then(|name| unquoted(name.trim_end())).map(Pattern::Part);
-            (role, Some(part.unwrap_or_else(|| pattern(name))))
+            let plain = name.strip_suffix('i').and_then(|name| unquoted(name.trim_end())).map(Pattern::Plain);
+            (role, Some(plain.unwrap_or_else(|| pattern(name))))
         }
     };
     Some(Step { role: Some(role.trim().to_owned()), name, ..Step::default() })
 }
 
-/// Quoted text matches as a whole, `/.../` is a regular expression, and other text matches as a part.
+/// Quoted text matches exactly, and `/.../` is a regular expression.
 fn pattern(body: &str) -> Pattern {
-    match (unquoted(body), body.strip_prefix('/').and_then(|rest| rest.rsplit_once('/'))) {
-        (Some(text), _) => Pattern::Whole(text),
-        (_, Some((source, flags))) if flags.chars().all(|flag| "imsu".contains(flag)) => {
-            Pattern::Expression(source.to_owned(), flags.to_owned())
-        }
-        _ => Pattern::Part(body.to_owned()),
-    }
+    unquoted(body).map(Pattern::Whole).or_else(|| expression(body)).unwrap_or_else(|| Pattern::Plain(body.to_owned()))
+}
+
+fn expression(body: &str) -> Option<Pattern> {
+    let (source, flags) = body.strip_prefix('/')?.rsplit_once('/')?;
+    flags.chars().all(|flag| "imsu".contains(flag)).then(|| Pattern::Expression(source.to_owned(), flags.to_owned()))
 }
 
 fn unquoted(text: &str) -> Option<String> {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fleet_tool_server::{Call, Failure, FailureKind, Reply, State, WARNING_DETAILS, WarningKind, with_warnings};
+use fleet_tool_server::{Call, Failure, FailureKind, Reply, State};
 use serde_json::{Value, json};
 
 use super::arguments::{Dialog, Limit, Nothing, OnElement, Open, Timed, TypeCode};
@@ -16,16 +16,13 @@ use super::{diagnosis, navigation, one_time_code, permissions, url};
 /// The time for each step of restoring a sign-in, which belongs to the start of the browser.
 const RESTORE_LIMIT: Duration = Duration::from_secs(30);
 /// The members of results that describe a page, and so may repeat a one-time code.
-const DESCRIPTIONS: [&str; 8] =
-    ["dialogs", "element", "elements", "frames", "tabs", "target", "warnings", WARNING_DETAILS];
+const DESCRIPTIONS: [&str; 6] = ["dialogs", "element", "elements", "frames", "tabs", "target"];
 
 #[derive(Default)]
 pub(super) struct Session {
     browser: Option<Browser>,
     /// The file with which the browser was started, and whether it had a sign-in.
     sign_in: Option<(SignInFile, bool)>,
-    /// The warnings of the start, until a result of `open` has had them.
-    warnings: Vec<String>,
 }
 
 impl State for Session {
@@ -41,7 +38,7 @@ impl Session {
         let wants_tab = self.browser.is_some() && arguments.new_tab == Some(true);
         let file = SignInFile::of(&arguments)?;
         if self.browser.is_none() {
-            self.warnings = self.start(&arguments, file.as_ref())?;
+            self.start(&arguments, file.as_ref())?;
         }
         let is_restored = match (file, &self.sign_in) {
             (None, _) => None,
@@ -53,30 +50,26 @@ impl Session {
                 )));
             }
         };
-        let warnings = self.warnings.clone();
-        let reply = self.run(limit, |page| {
+        self.run(limit, |page| {
             permissions::allow_local_network(page, arguments.local_network.as_deref().unwrap_or_default())?;
             let mut result = navigation::open(page, address.as_deref(), wants_tab, &arguments)?;
             if let Some(is_restored) = is_restored {
                 result["restored"] = is_restored.into();
             }
-            Ok(with_warnings(result, warnings.into_iter().map(|text| WarningKind::Incomplete.warning(text))).into())
-        })?;
-        self.warnings.clear();
-        Ok(reply)
+            Ok(result.into())
+        })
     }
 
-    /// Returns warnings. After a failure there is no browser, so that no call continues with half of a sign-in.
-    fn start(&mut self, arguments: &Open, file: Option<&SignInFile>) -> Result<Vec<String>, Failure> {
+    /// After a failure there is no browser, so that no call continues with half of a sign-in.
+    fn start(&mut self, arguments: &Open, file: Option<&SignInFile>) -> Result<(), Failure> {
         let saved = file.map(SignInFile::read).transpose()?.flatten();
         self.sign_in = file.map(|file| (file.clone(), saved.is_some()));
         let browser = Browser::start(arguments)?;
-        let warnings = match file {
-            Some(_) => sign_in::begin(&Page::new(&browser.connection, &browser.downloads(), RESTORE_LIMIT), saved)?,
-            None => Vec::new(),
-        };
+        if file.is_some() {
+            sign_in::begin(&Page::new(&browser.connection, &browser.downloads(), RESTORE_LIMIT), saved)?;
+        }
         self.browser = Some(browser);
-        Ok(warnings)
+        Ok(())
     }
 
     pub(super) fn save_sign_in(&mut self, arguments: Limit, _: &Call) -> Result<Reply, Failure> {
@@ -116,7 +109,9 @@ impl Session {
         let browser = self.browser.as_ref().ok_or_else(missing)?;
         let downloads = browser.downloads();
         let page = Page::new(&browser.connection, &downloads, limit);
-        let outcome = match tool(&page) {
+        // A question may also appear between two calls. The next call must not continue as if it had been confirmed.
+        let outcome = check_answered(&page).and_then(|()| tool(&page));
+        let outcome = match check_answered(&page).and(outcome) {
             Ok(reply) => complete(&page, reply),
             Err(failure) => Err(diagnosis::explain(&page, failure)),
         };
@@ -128,8 +123,22 @@ impl Session {
     }
 }
 
+/// Fails once after a confirmation or prompt for which the job had set no response. [`diagnosis::explain`] quotes it.
+fn check_answered(page: &Page) -> Result<(), Failure> {
+    if page.connection.model(|model| std::mem::take(&mut model.has_unanswered_question)) {
+        let advice = "call `browser.dialog` before the action that opens it, with `accept: false` to cancel it";
+        return Err(Failure::new(
+            FailureKind::Failed,
+            format!("the page asked a question, which was cancelled; {advice}"),
+        ));
+    }
+    Ok(())
+}
+
 fn complete(page: &Page, mut reply: Reply) -> Result<Reply, Failure> {
-    page.choices.take().report(&mut reply.value);
+    if let Some(element) = page.element.take() {
+        reply.value["element"] = element;
+    }
     let (address, title) = diagnosis::identify(page);
     (reply.value["url"], reply.value["title"]) = (address.into(), title.into());
     let dialogs = page.connection.model(|model| std::mem::take(&mut model.dialogs));

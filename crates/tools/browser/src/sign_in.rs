@@ -10,7 +10,7 @@ use std::path::PathBuf;
 
 use fleet_tool_server::files::disk;
 use fleet_tool_server::files::reserved::{self, Extent};
-use fleet_tool_server::{Failure, FailureKind, WarningKind};
+use fleet_tool_server::{Failure, FailureKind};
 use fleet_tool_support::sealed::{Refusal, SIGN_IN};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -85,7 +85,7 @@ impl SignInFile {
         if visited.len() > ORIGINS_MAX {
             return Err(refuse(format!("the browser has shown more than {ORIGINS_MAX} origins; save it earlier")));
         }
-        let storage::Collection { origins, with_databases } = storage::collect(page, &visited)?;
+        let origins = storage::collect(page, &visited)?;
         let sign_in = SignIn { cookies: cookies::all(&page.renewed())?, origins };
         let file = SIGN_IN
             .seal(json!(sign_in).to_string().into_bytes(), &self.key)
@@ -95,25 +95,18 @@ impl SignInFile {
         }
         disk::write(&self.path, &file)?;
         let (path, origins) = (self.path.display().to_string(), sign_in.origins.keys().collect::<Vec<_>>());
-        let mut result = json!({"path": path, "cookies": sign_in.cookies.len(), "origins": origins});
-        if !with_databases.is_empty() {
-            let sites = with_databases.join(", ");
-            WarningKind::Incomplete
-                .warning(format!("IndexedDB is not saved, and may hold the sign-in of {sites}"))
-                .add_to(&mut result);
-        }
-        Ok(result)
+        Ok(json!({"path": path, "cookies": sign_in.cookies.len(), "origins": origins}))
     }
 }
 
-/// Moves a new browser into a private context that has `sign_in`. Returns warnings.
-pub(super) fn begin(page: &Page, sign_in: Option<SignIn>) -> Result<Vec<String>, Failure> {
+/// Moves a new browser into a private context that has `sign_in`.
+pub(super) fn begin(page: &Page, sign_in: Option<SignIn>) -> Result<(), Failure> {
     let context = text(&page.browser_command("Target.createBrowserContext", json!({}))?["browserContextId"]);
     page.connection.model(|model| model.context = Some(context));
     page.context_command("Browser.setDownloadBehavior", super::download::behavior(page.downloads))?;
     tabs::replace(page, &page.tab()?)?;
-    let Some(SignIn { cookies, origins }) = sign_in else { return Ok(Vec::new()) };
-    let rejected = cookies::store(page, &cookies)?;
-    storage::restore(page, &origins)?;
-    Ok(rejected.iter().map(|cookie| format!("the browser has not restored the cookie {cookie}")).collect())
+    let Some(SignIn { cookies, origins }) = sign_in else { return Ok(()) };
+    // The workflow checks whether it is signed in, which also covers a cookie that the browser rejects.
+    cookies::store(page, &cookies)?;
+    storage::restore(page, &origins)
 }

@@ -3,9 +3,11 @@
 // No entry has the content of a field: a page can show a password in any kind of field.
 
 import { isShown } from "./choose.js";
+import { innermostAmong } from "./find.js";
 import { OPERATIONS, TEXT_FIELD, chosen, isChecked, isEnabled } from "./operations.js";
-import { attribute, byCss, childrenOf, is } from "./script/dom.js";
+import { attribute, byCss, childrenOf, is, remembered } from "./script/dom.js";
 import { TICKED_FIELD, labelsOf } from "./script/labels.js";
+import { piecesOf, unmarked } from "./script/matching.js";
 import { adjacentNameOf, hasFieldText, namesOf, roleOf, rowTextOf } from "./script/names.js";
 import { normalized, textOf } from "./script/text.js";
 
@@ -16,7 +18,7 @@ const CONTAINER =
   /^(main|navigation|banner|contentinfo|region|article|form|search|(alert)?dialog|table|(tree)?grid|(radio)?group|menu(bar)?|tab(list|panel)|toolbar|tree|listbox)$/;
 const NAME_CHARACTERS_MAX = 300;
 
-/** @typedef {{element: Element, role: string, names: string[]}} Candidate */
+/** @typedef {{element: Element, role: string, names: string[], keys: string[]}} Candidate */
 
 /**
  * The element and its descendants, in the order in which they are drawn.
@@ -29,7 +31,8 @@ function candidateOf(element) {
   const role = roleOf(element);
   if (!role || role !== role.toLowerCase() || UNLISTED.test(role)) return [];
   const [full, plain] = namesOf(element);
-  return [{ element, role, names: [adjacentNameOf(element), plain, full].map(normalized).filter(Boolean) }];
+  const texts = [adjacentNameOf(element) ?? "", plain, full];
+  return [{ element, role, names: texts.map(normalized).filter(Boolean), keys: texts.flatMap(piecesOf).map(unmarked) }];
 }
 
 /** @type {(candidate: Candidate) => string | undefined} */
@@ -40,6 +43,13 @@ function listedNameOf({ element, role, names }) {
   return name?.length <= NAME_CHARACTERS_MAX ? name : undefined;
 }
 
+/** For the candidates that share a key: the elements that each exact name finds. */
+const exactMatchesAmong = remembered((/** @type {Candidate[]} */ twins) =>
+  remembered((/** @type {string} */ name) =>
+    innermostAmong(twins.filter(({ names }) => names.includes(name)).map(({ element }) => element)),
+  ),
+);
+
 /**
  * The arguments that find the candidate. `peers` are all elements with its role, in the order of the search.
  * @type {(candidate: Candidate, peers: Candidate[], twinsOf: (name: string) => Candidate[]) => object}
@@ -47,12 +57,9 @@ function listedNameOf({ element, role, names }) {
 function argumentsOf(candidate, peers, twinsOf) {
   const { element, role } = candidate;
   const name = listedNameOf(candidate);
-  if (!name) return { role, index: peers.indexOf(candidate) };
-  const twins = twinsOf(name);
-  // A declared label that only contains the name would win over an adjacent one.
-  const hasName = (/** @type {Candidate} */ peer) => peer.names.join("\n").toLowerCase().includes(name.toLowerCase());
-  if ((adjacentNameOf(element) ? peers.filter(hasName) : twins).length === 1) return { role, name };
-  return { role, name, exact: true, index: twins.filter(({ names }) => names.includes(name)).indexOf(candidate) };
+  if (name && twinsOf(name).length === 1) return { role, name };
+  const index = name ? exactMatchesAmong(twinsOf(name))(name).indexOf(element) : -1;
+  return index < 0 ? { role, index: peers.indexOf(candidate) } : { role, name, exact: true, index };
 }
 
 /** @param {Element} element */
@@ -87,12 +94,12 @@ function entriesOf(elements) {
   const groups = new Map();
   for (const candidate of candidates.values()) {
     addTo(groups, candidate.role, candidate);
-    for (const name of candidate.names) addTo(groups, `${candidate.role} ${name.toLowerCase()}`, candidate);
+    for (const key of candidate.keys) addTo(groups, `${candidate.role} ${key}`, candidate);
   }
   return elements.flatMap((element) => {
     const candidate = candidates.get(element);
     if (!candidate || !isShown(element)) return [];
-    const twinsOf = (/** @type {string} */ name) => groups.get(`${candidate.role} ${name.toLowerCase()}`);
+    const twinsOf = (/** @type {string} */ name) => groups.get(`${candidate.role} ${unmarked(name)}`);
     const entry = { ...argumentsOf(candidate, groups.get(candidate.role), twinsOf), ...stateOf(element) };
     return Object.fromEntries(Object.entries(entry).filter(([, value]) => value !== undefined));
   });

@@ -1,13 +1,13 @@
 //! Reads a table, over several pages if it has a link to the next one. Each page has the whole time limit.
 //!
-//! The scripts in `table/` read one page; `table/scan.js` explains how. A result has `more` if the tool has stopped
-//! early, or if the page shows in any way that the table has other rows.
+//! The scripts in `table/` read one page; `table/scan.js` explains how. If the page shows in any way that the table has other
+//! rows, the call fails, unless it has asked for a part with `limit` or `maxPages`.
 
-use std::cell::Cell;
-use std::ops::Range;
+mod records;
+
 use std::time::{Duration, Instant};
 
-use fleet_tool_server::{Failure, FailureKind, WarningKind};
+use fleet_tool_server::{Failure, FailureKind};
 use fleet_tool_support::joined::Joined;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -16,10 +16,10 @@ use super::arguments::{OnElement, Readiness, Table, Target, Timed};
 use super::connection::Problem;
 use super::grid::{Grid, Row};
 use super::input::click_on;
-use super::output::check_size;
 use super::page::{Page, Scope};
 use super::requests::Requests;
 use super::selector::{Locator, Selector};
+use records::Records;
 
 const PAGES_DEFAULT: u32 = 100;
 const PAGES_MAX: u32 = 1_000;
@@ -30,10 +30,7 @@ const SCAN_MIN: Duration = Duration::from_secs(1);
 /// The time in which a scan must notice its limit.
 const SCAN_GRACE: Duration = Duration::from_secs(3);
 /// How long a page may take to enable its link again. A clock in a cell also ticks within this time.
-const PATIENCE: Duration = Duration::from_millis(1_500);
-
-const UNANSWERED: &str =
-    "the page still has a request open, so the table may change; if that request brings rows, add a `wait` for them";
+const SETTLE_WAIT_MAX: Duration = Duration::from_millis(1_500);
 
 struct Source {
     table: Locator,
@@ -42,18 +39,13 @@ struct Source {
     /// The number of rows after which a page need not be read further.
     rows_max: Option<usize>,
     limit: Duration,
-    /// Whether requests have outlasted the wait of a scan. Later pages then do not wait for requests.
-    is_unanswered: Cell<bool>,
-    /// Whether the latest page was read despite a request, which may also be overdue since an earlier call.
-    has_open_request: Cell<bool>,
+    waits_for_requests: bool,
 }
 
 /// The result of `table/scan.js`.
 #[derive(Deserialize)]
 struct Scan {
     rows: Vec<Row>,
-    #[serde(rename = "isUnanswered")]
-    is_unanswered: bool,
     #[serde(flatten)]
     extent: Extent,
 }
@@ -72,77 +64,64 @@ struct Extent {
     has_next: bool,
 }
 
-/// The rows of the result.
-#[derive(Default)]
-struct Output {
-    rows: Vec<Value>,
-    bytes: usize,
-    /// The positions of the wanted rows in the whole table.
-    wanted: Range<usize>,
-    /// The number of rows of all added pages.
-    total: usize,
-    /// The same number with notices.
-    shown: usize,
-    lacks_rows: bool,
-}
-
 pub(super) fn read(page: &Page, Joined(target, arguments): OnElement<Table>) -> Result<Value, Failure> {
     let max_pages @ 1..=PAGES_MAX = arguments.max_pages.unwrap_or(PAGES_DEFAULT) else {
         return Err(Failure::invalid(format!("`maxPages` must be between 1 and {PAGES_MAX}")));
     };
-    let start = arguments.offset.unwrap_or_default();
-    let end = start.saturating_add(arguments.limit.unwrap_or(usize::MAX));
-    let source = Source::new(target, arguments)?;
+    let wants_all = arguments.limit.is_none() && arguments.max_pages.is_none();
+    let source = Source::new(target, &arguments)?;
 
     let (mut grid, mut extent) = page.poll(|| source.scan(page))?;
-    let (columns, mut pages) = (grid.columns.clone(), 1);
     // With `next`, the caller has chosen the first page.
-    let lacks_rows = extent.has_previous && source.next.is_none();
-    let mut output = Output { wanted: start..end, lacks_rows, ..Output::default() };
+    let has_previous = extent.has_previous && source.next.is_none();
+    let mut records = Records::new(&grid, arguments);
+    let mut pages = 1;
+    let mut extents = Vec::new();
     let has_next = loop {
         let next =
-            if pages == 1 { source.usable_next(&page.renewed())? } else { source.await_next(&page.renewed())? };
-        let Some(next) = next.filter(|_| output.total + grid.rows.len() < end && pages < max_pages) else {
+            if pages == 1 { source.usable_next(&page.renewed(), true)? } else { source.await_next(&page.renewed())? };
+        let Some(next) = next.filter(|_| records.needs_more_than(&grid) && pages < max_pages) else {
             break next.is_some() || extent.has_next;
         };
         let Some((following, its_extent)) = source.turn(&page.renewed(), next, &grid)? else { break false };
         if !following.extends(&grid) {
-            output.add(&grid, &extent)?;
+            records.add(grid)?;
+            extents.push(extent);
         }
         (grid, extent, pages) = (following, its_extent, pages + 1);
     };
-    output.add(&grid, &extent)?;
-    let Output { rows, total, shown, lacks_rows, .. } = output;
-    let more = has_next || total > end || lacks_rows || shown < extent.announced;
-    let mut result = json!({"columns": columns, "count": rows.len(), "rows": rows, "pages": pages, "more": more});
-    if source.has_open_request.get() {
-        WarningKind::Incomplete.warning(UNANSWERED).add_to(&mut result);
+    records.add(grid)?;
+    let announced = extent.announced;
+    extents.push(extent);
+
+    let shown: usize = extents.iter().map(|extent| extent.shown).sum();
+    let lacks_rows = extents.iter().any(|extent| extent.is_part);
+    let gaps = [
+        (has_next && pages == max_pages, "it has more than 100 pages; raise `maxPages`"),
+        (has_next, "the page offers further rows; set `next` to the selector of that link or button"),
+        (has_previous, "the page offers earlier rows; begin on the first page, and set `next`"),
+        (shown < announced, "the page announces more rows than it shows; set `next`"),
+        (
+            lacks_rows,
+            "it is hidden, is still loading, or replaces its rows instead of scrolling; add a `wait`, or use the page's export",
+        ),
+    ];
+    let gap = gaps.into_iter().find_map(|(applies, cause)| applies.then_some(cause));
+    if let Some(cause) = gap.filter(|_| wants_all) {
+        return Err(Failure::invalid(format!(
+            "the table is incomplete: {cause}; to accept a part, give `maxPages` or `limit`"
+        )));
     }
+
+    let mut result = records.into_result(gap.is_some())?;
+    result["pages"] = pages.into();
     Ok(result)
 }
 
-impl Output {
-    fn add(&mut self, grid: &Grid, extent: &Extent) -> Result<(), Failure> {
-        for (position, texts) in (self.total..).zip(&grid.rows) {
-            if self.wanted.contains(&position) {
-                let values = texts.iter().cloned().map(Value::from);
-                let row = Value::Object(grid.columns.iter().cloned().zip(values).collect());
-                self.bytes += row.to_string().len();
-                check_size(self.bytes)?;
-                self.rows.push(row);
-            }
-        }
-        self.total += grid.rows.len();
-        self.shown += extent.shown;
-        self.lacks_rows |= extent.is_part;
-        Ok(())
-    }
-}
-
 impl Source {
-    fn new(mut target: Target, arguments: Table) -> Result<Self, Failure> {
+    fn new(mut target: Target, arguments: &Table) -> Result<Self, Failure> {
         let time_limit = target.limit()?;
-        let Table { header, next, offset, limit, .. } = arguments;
+        let Table { header, next, offset, limit, wait_for_requests, .. } = arguments;
         let Target { selector, role, name, text, label, css, xpath, .. } = &target;
         if [selector, role, name, text, label, css, xpath].iter().all(|choice| choice.is_none()) {
             target.css = Some(ANY_TABLE.to_owned());
@@ -154,17 +133,16 @@ impl Source {
         Ok(Self {
             table,
             next,
-            has_header: header != Some(false),
+            has_header: *header != Some(false),
             rows_max,
             limit: time_limit,
-            is_unanswered: Cell::new(false),
-            has_open_request: Cell::new(false),
+            waits_for_requests: *wait_for_requests != Some(false),
         })
     }
 
     /// Reads the rows of the current page.
     fn scan(&self, page: &Page) -> Result<(Grid, Extent), Problem> {
-        let scope = page.find(&self.table, &[])?.scope;
+        let scope = page.find(&self.table, &["any"])?.scope;
         let remaining = page.deadline.saturating_duration_since(Instant::now()).max(SCAN_MIN);
         let options = json!({
             "hasHeader": self.has_header, "hasPages": self.next.is_some(), "rowsMax": self.rows_max,
@@ -173,16 +151,8 @@ impl Source {
         });
         page.run(&scope, "startScan", options)?;
         let scan = self.await_scan(&page.within(remaining + SCAN_GRACE), &scope)?;
-        let Scan { rows, is_unanswered, extent } = serde_json::from_value(scan)
+        let Scan { rows, extent } = serde_json::from_value(scan)
             .map_err(|error| Failure::invalid(format!("cannot read the table: {error}")))?;
-        page.connection.model(|model| {
-            let Some(frame) = model.frames.get_mut(&scope.frame) else { return };
-            if is_unanswered {
-                self.is_unanswered.set(true);
-                frame.requests.mark_overdue();
-            }
-            self.has_open_request.set(self.is_unanswered.get() || frame.requests.has_overdue());
-        });
         Ok((Grid::new(rows, self.has_header)?, extent))
     }
 
@@ -200,7 +170,7 @@ impl Source {
     fn activity(&self, page: &Page, scope: &Scope) -> Value {
         page.connection.model(|model| {
             let frame = model.frames.get(&scope.frame);
-            let requests = frame.map(|frame| &frame.requests).filter(|_| !self.is_unanswered.get());
+            let requests = frame.map(|frame| &frame.requests).filter(|_| self.waits_for_requests);
             json!({
                 "isLoading": frame.is_some_and(|frame| frame.stage < Readiness::NetworkIdle),
                 "hasRequests": requests.is_some_and(Requests::has_awaited),
@@ -209,26 +179,26 @@ impl Source {
         })
     }
 
-    fn usable_next(&self, page: &Page) -> Result<Option<&Locator>, Problem> {
+    fn usable_next(&self, page: &Page, is_first_page: bool) -> Result<Option<&Locator>, Problem> {
         let Some(next) = &self.next else { return Ok(None) };
-        let is_usable =
-            page.poll(|| page.run(&page.enter(&next.frames)?.scope, "hasNext", json!({"selector": next.element})))?;
+        let request = json!({"selector": next.element, "isFirstPage": is_first_page});
+        let is_usable = page.poll(|| page.run(&page.enter(&next.frames)?.scope, "hasNext", request.clone()))?;
         Ok((is_usable == true).then_some(next))
     }
 
     /// A page may disable its link until shortly after it has shown the new rows.
     fn await_next(&self, page: &Page) -> Result<Option<&Locator>, Problem> {
-        let end = Instant::now() + self.patience();
+        let end = Instant::now() + self.settle_wait();
         loop {
-            match self.usable_next(page)? {
+            match self.usable_next(page, false)? {
                 None if Instant::now() < end => page.pause(),
                 next => return Ok(next),
             }
         }
     }
 
-    fn patience(&self) -> Duration {
-        PATIENCE.min(self.limit / 2)
+    fn settle_wait(&self) -> Duration {
+        SETTLE_WAIT_MAX.min(self.limit / 2)
     }
 
     /// Shows the next page. The result is `None` if the link has loaded the same rows again, as on some last pages.
@@ -244,10 +214,11 @@ impl Source {
                 (latest, changed_at) = (grid.rows.clone(), Instant::now());
             }
             // Rows that resemble the previous ones are a new page only if they do not go on changing.
-            let may_be_update = !is_new_document && grid.resembles(previous) && changed_at.elapsed() < self.patience();
+            let may_be_update =
+                !is_new_document && grid.resembles(previous) && changed_at.elapsed() < self.settle_wait();
             // A script may empty the table first.
             let is_changed = !grid.rows.is_empty() && grid.rows != previous.rows && !may_be_update;
-            if is_changed || grid.rows.is_empty() && is_new_document && self.usable_next(page)?.is_none() {
+            if is_changed || grid.rows.is_empty() && is_new_document && self.usable_next(page, false)?.is_none() {
                 return Ok(Some((grid, extent)));
             }
             Err(Problem::pending(FailureKind::Timeout, "`next` was clicked, but the table has no new rows"))

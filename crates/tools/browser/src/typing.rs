@@ -2,56 +2,41 @@
 
 use std::time::{Duration, Instant};
 
-use fleet_tool_server::{Failure, FailureKind, WarningKind, with_warnings};
+use fleet_tool_server::Failure;
 use fleet_tool_support::joined::Joined;
-use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::arguments::{OnElement, Readiness, Text, Type};
 use super::connection::Problem;
-use super::entry::{self, Verdict};
+use super::entry;
 use super::input::{begin_action, dispatch, press_keys};
 use super::keys;
 use super::model::text;
-use super::navigation::follow;
 use super::page::{Page, Place};
 use super::selector::Locator;
+use super::submission::follow_input;
 
 /// The most characters for `keyByKey`.
 const KEYS_MAX: usize = 10_000;
 /// The time for a page to put the text into a field that does not have it at once.
 const SETTLING_LIMIT: Duration = Duration::from_secs(1);
 
-const CHANGED: &str = "the field has changed the text; read its `value` to see the result";
-const UNVERIFIED: &str = "the text cannot be verified, because the page has replaced the field or moved the text";
-const AMBIGUOUS: &str = "the field may take the point for a separator of thousands; \
-                         write `value` as a text with the page's decimal mark";
-
 /// The text of one call.
 struct Input {
     text: String,
-    /// Whether the value was a number, so that its point is a decimal mark.
-    is_number: bool,
     is_replacing: bool,
     is_key_by_key: bool,
 }
 
-/// A field after the input, as `operations.js` describes it.
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Field {
-    content: String,
-    /// Its content and that of the short fields after it, which may share one code.
-    code: String,
-    /// The text before it, where a field for several entries shows the finished ones.
-    tags: String,
-    is_multiline: bool,
-    /// Whether its type makes the point its decimal mark.
-    is_numeric: bool,
-    /// Whether it proposes a completion, as selected text after the input.
-    is_completing: bool,
-    /// Whether it only receives the keys for an editor that draws the text itself.
-    is_proxy: bool,
+/// The field that has received the text.
+struct Field<'a> {
+    place: &'a Place,
+    /// Finds its successor if the page draws it again.
+    locator: Locator,
+    /// Its content before the input.
+    before: String,
+    /// The number of characters that were typed one by one.
+    keys: usize,
 }
 
 pub(super) fn type_text(
@@ -59,8 +44,10 @@ pub(super) fn type_text(
     Joined(target, Type { value, clear, key_by_key, press, verify }): OnElement<Type>,
 ) -> Result<Value, Failure> {
     let locator = Locator::required(&target)?;
+    let is_verified = verify != Some(false);
+    let needs_point =
+        is_verified && matches!(&value, Text::Number(number) if entry::has_two_readings(&number.to_string()));
     let input = Input {
-        is_number: matches!(value, Text::Number(_)),
         text: value.into_string(),
         is_replacing: clear != Some(false),
         is_key_by_key: key_by_key == Some(true),
@@ -73,7 +60,9 @@ pub(super) fn type_text(
         let place = page.find_for_action(&locator, &["control", "field", "visible", "enabled", "writable"])?;
         let since = begin_action(page);
         // A box for one character passes the next key to its neighbor.
-        let request = json!({"value": input.text, "clear": input.is_replacing, "mayMoveOn": input.is_key_by_key});
+        let request = json!({
+            "value": input.text, "clear": input.is_replacing, "mayMoveOn": input.is_key_by_key, "needsPoint": needs_point,
+        });
         let prepared = page.run(&place.scope, "prepare", request)?;
         Ok((place, since, prepared))
     })?;
@@ -83,11 +72,26 @@ pub(super) fn type_text(
     if prepared["state"] != "done" {
         input.enter(page, &place)?;
     }
+
     // The last key may submit the form, so the verification comes first.
-    let warning = if verify == Some(false) { None } else { input.verify(page, &place, &text(&prepared["before"]))? };
-    press_keys(page, &place, last_key)?;
-    follow(page, &place, since, Readiness::Load)?;
-    Ok(with_warnings(json!({}), warning.map(|text| WarningKind::Unconfirmed.warning(text))))
+    let keys = if input.is_key_by_key { input.text.chars().count() } else { 0 };
+    let field = Field { place: &place, locator: locator.auxiliary(), before: text(&prepared["before"]), keys };
+    if is_verified {
+        field.verify(page, "the field has not accepted the text", |content| {
+            content.is_some_and(|content| input.is_kept(&field.before, content))
+        })?;
+    }
+    let key_name = last_key.iter().map(|event| text(&event["key"])).find(|name| name == "Tab" || name == "Enter");
+    let has_left = follow_input(page, &place, since, Readiness::Load, || press_keys(page, &place, last_key))?;
+
+    // Many fields change their text only when it is complete. Enter may also send it, and then reset the field.
+    if let Some(key_name) = key_name.filter(|_| is_verified && !has_left) {
+        let is_reset = |content: &str| key_name == "Enter" && (content.trim().is_empty() || content == field.before);
+        field.verify(page, &format!("the field has changed the text after {key_name}"), |content| {
+            content.is_none_or(|content| input.is_kept(&field.before, content) || is_reset(content))
+        })?;
+    }
+    Ok(json!({}))
 }
 
 impl Input {
@@ -105,58 +109,50 @@ impl Input {
         }
     }
 
-    /// Fails if the field has rejected the text. Returns a warning if there is a doubt.
-    fn verify(&self, page: &Page, place: &Place, before: &str) -> Result<Option<&'static str>, Failure> {
-        let end = page.deadline.min(Instant::now() + SETTLING_LIMIT);
-        loop {
-            page.yield_to(&place.scope)?;
-            let field: Field = match page.run(&place.scope, "entered", Value::Null) {
-                Ok(field) => serde_json::from_value(field)
-                    .map_err(|error| Failure::new(FailureKind::Failed, format!("cannot read the field: {error}")))?,
-                Err(Problem::Pending(_)) => return Ok(Some(UNVERIFIED)),
-                Err(Problem::Final(failure)) => return Err(failure),
-            };
-            match self.judge(before, &field.content) {
-                Verdict::Kept if self.is_ambiguous(&field) => return Ok(Some(AMBIGUOUS)),
-                Verdict::Kept => return Ok(None),
-                Verdict::Changed => return Ok(Some(CHANGED)),
-                Verdict::Rejected if field.is_completing => return Ok(Some(CHANGED)),
-                Verdict::Rejected if self.has_left(&field) => return Ok(Some(UNVERIFIED)),
-                Verdict::Rejected if Instant::now() >= end => return Err(rejection(before, &field.content)),
-                Verdict::Rejected => page.pause(),
-            }
-        }
-    }
-
-    fn judge(&self, before: &str, content: &str) -> Verdict {
+    fn is_kept(&self, before: &str, content: &str) -> bool {
         match self.text.as_str() {
-            typed if !self.is_replacing => entry::judge_addition(typed, before, content),
-            "" => entry::judge_deletion(before, content),
-            typed if self.is_number && entry::has_lost_decimal_mark(typed, content) => Verdict::Rejected,
-            typed => entry::judge_replacement(typed, before, content),
+            // A mask may show a place for each missing character.
+            typed if !self.is_replacing => entry::is_kept(&(before.replace('_', "") + typed), content),
+            "" => entry::is_empty(content),
+            typed => entry::is_kept(typed, content),
         }
-    }
-
-    fn is_ambiguous(&self, field: &Field) -> bool {
-        self.is_number && !field.is_numeric && entry::may_have_lost_decimal_mark(&self.text, &field.content)
-    }
-
-    /// Whether the text is meant to end up outside of the field.
-    fn has_left(&self, field: &Field) -> bool {
-        let has_command = self.text.contains('\t') || self.text.contains('\n') && !field.is_multiline;
-        field.is_proxy
-            || self.is_key_by_key && has_command
-            || entry::is_code(&self.text, &field.content, &field.code)
-            || entry::are_tags(&self.text, &field.tags, &field.content)
     }
 }
 
-fn rejection(before: &str, content: &str) -> Failure {
-    let state = match content {
-        "" => "it is empty",
-        _ if content == before => "it has its earlier text",
-        _ => "it has another text",
-    };
-    let advice = "correct `value`, try `keyByKey: true`, or set `verify: false` if the page is right";
-    Failure::invalid(format!("the field has not accepted the text: {state}; {advice}"))
+impl Field<'_> {
+    /// Fails with `problem` unless the content soon passes `is_right`, which gets `None` if the field is gone.
+    fn verify(&self, page: &Page, problem: &str, is_right: impl Fn(Option<&str>) -> bool) -> Result<(), Failure> {
+        let end = page.deadline.min(Instant::now() + SETTLING_LIMIT);
+        let content = loop {
+            page.yield_to(&self.place.scope)?;
+            match self.content(page)? {
+                content if is_right(content.as_deref()) => return Ok(()),
+                content if Instant::now() >= end => break content,
+                _ => page.pause(),
+            }
+        };
+
+        let state = match content.as_deref() {
+            None => "it has disappeared",
+            Some("") => "it is empty",
+            Some(content) if content == self.before => "it has its earlier text",
+            Some(_) => "it has another text",
+        };
+        let advice =
+            "correct `value`, try `keyByKey: true`, or set `verify: false` if the page completes or moves the text";
+        Err(Failure::invalid(format!("{problem}: {state}; {advice}")))
+    }
+
+    fn content(&self, page: &Page) -> Result<Option<String>, Failure> {
+        let read = |place: &Place| page.run(&place.scope, "entered", json!({"keys": self.keys}));
+        let content = match read(self.place) {
+            Err(Problem::Pending(_)) => page.find(&self.locator, &["control"]).and_then(|successor| read(&successor)),
+            content => content,
+        };
+        match content {
+            Ok(content) => Ok(Some(text(&content))),
+            Err(Problem::Pending(_)) => Ok(None),
+            Err(Problem::Final(failure)) => Err(failure),
+        }
+    }
 }

@@ -21,7 +21,7 @@ use std::io;
 use std::process::Command;
 use std::time::Duration;
 
-use fleet_tool_server::{Call, Failure, FailureKind, Reply, Server, State, Toolset, WarningKind, with_warnings};
+use fleet_tool_server::{Call, Failure, FailureKind, Reply, Server, State, Toolset};
 use fleet_tool_support::platform::display;
 use fleet_tool_support::program::{self, Ended};
 use request::controls::ControlRequest;
@@ -73,9 +73,14 @@ impl Drop for Desktop {
     }
 }
 
-/// After the session, no call could report a warning. The robot looks for these words, and warns in its log.
+/// The robot looks for these words, and warns in its log.
 fn report_remaining_copy() {
-    let _closed = std::io::Write::write_all(&mut std::io::stderr(), b"copied data may remain on the clipboard\n");
+    log("copied data may remain on the clipboard");
+}
+
+/// Notes something that does not change a result.
+fn log(line: &str) {
+    let _closed = io::Write::write_all(&mut io::stderr(), format!("{line}\n").as_bytes());
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -238,15 +243,15 @@ fn read_clipboard(
     ReadClipboard { timeout_seconds }: ReadClipboard,
     _: &Call,
 ) -> Result<Value, Failure> {
-    let (text, warning) = if can_reserve_display() && !state.session.has_display() {
+    let text = if can_reserve_display() && !state.session.has_display() {
         Session::between_jobs(timeout_seconds, platform::clipboard::read)?
     } else {
-        (platform::clipboard::read()?, None)
+        platform::clipboard::read()?
     };
 
     let result = json!({"text": text});
     check_size("the text of the clipboard", &result.to_string(), CLIPBOARD_BYTES_MAX)?;
-    Ok(with_sharing_warning(with_warnings(result, warning)))
+    Ok(result)
 }
 
 fn write_clipboard(
@@ -257,17 +262,13 @@ fn write_clipboard(
     check_size("`text`", &text, CLIPBOARD_BYTES_MAX)?;
     if can_reserve_display() {
         state.session.perform(Request::Reserve(Scope { timeout_seconds, ..Scope::default() }))?;
+    } else {
+        log("all jobs on this machine share the clipboard, so another job may read or replace its text");
     }
 
     platform::clipboard::write(&text)?;
     state.copied = text;
-    Ok(with_sharing_warning(json!({})))
-}
-
-/// The `result` of a clipboard call, with a warning where jobs cannot take turns.
-fn with_sharing_warning(result: Value) -> Value {
-    let text = "all jobs on this machine share the clipboard, so another job may read or replace its text";
-    with_warnings(result, (!can_reserve_display()).then(|| WarningKind::Unconfirmed.warning(text)))
+    Ok(json!({}))
 }
 
 fn notify(_: &mut Desktop, Notify { message, title }: Notify, _: &Call) -> Result<Value, Failure> {

@@ -93,8 +93,10 @@ impl Text {
 pub(super) struct Sought {
     /// The path of a PNG file with the image to look for.
     pub(super) image: Option<PathBuf>,
-    /// The words to look for.
+    /// The whole label or line to look for.
     pub(super) text: Option<Text>,
+    /// With `text`: whether it may also be some words of a longer label. Default: false.
+    pub(super) partial: Option<bool>,
     /// Look only in this part of the window or screen.
     pub(super) area: Option<Area>,
     /// With `image`: the allowed difference of a color value, from 0 to 100. Default: 16.

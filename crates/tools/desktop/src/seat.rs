@@ -23,7 +23,7 @@ pub(crate) mod system;
 
 use choice::Window;
 use copied::Copied;
-use fleet_tool_server::{Failure, FailureKind, Reply, Warning, WarningKind, with_warnings};
+use fleet_tool_server::{Failure, FailureKind, Reply};
 use fleet_tool_support::deadline::Deadline;
 use problem::{Problem, Step, poll};
 use programs::Programs;
@@ -51,8 +51,6 @@ struct Seat {
     has_copied: bool,
     /// The content of the clipboard when the job reserved the display.
     earlier_copy: Option<Copied>,
-    /// The warning for the next result.
-    warning: Option<Warning>,
     /// The last field, so that the next job gets the display after the programs have ended.
     display: Display,
 }
@@ -67,14 +65,14 @@ impl Session {
     pub(super) fn between_jobs<T>(
         timeout_seconds: Option<f64>,
         read: fn() -> Result<T, Failure>,
-    ) -> Result<(T, Option<Warning>), Failure> {
+    ) -> Result<T, Failure> {
         let deadline = Deadline::new(timeout_seconds)?;
         let display = Display::open().map_err(|problem| problem.into_failure("open the display"))?;
         await_turn(&display, Pressed::Keep, deadline).map_err(|problem| problem.into_failure("reserve the display"))?;
         #[cfg(windows)]
         clipboard::prepare(deadline).map_err(|problem| problem.into_failure("clear the clipboard"))?;
-        let warning = end_abandoned_turn(&display).map_err(|problem| problem.into_failure("clear the clipboard"))?;
-        Ok((read()?, warning))
+        end_abandoned_turn(&display).map_err(|problem| problem.into_failure("clear the clipboard"))?;
+        read()
     }
 
     pub(super) fn perform(&mut self, request: Request) -> Result<Reply, Failure> {
@@ -102,7 +100,6 @@ impl Seat {
             is_reserved: false,
             has_copied: false,
             earlier_copy: None,
-            warning: None,
             display,
         })
     }
@@ -114,7 +111,10 @@ impl Seat {
             Request::Start(start) => ("start the program", programs::start(self, start)),
             Request::Stop(stop) => ("stop the program", self.programs.stop(stop.process_id)),
             Request::Reserve(scope) => ("reserve the display", self.reserve(&scope).map(|_| json!({}))),
-            Request::Release(_) => ("release the display", Ok(with_warnings(json!({}), self.clear_copy()))),
+            Request::Release(_) => {
+                self.clear_copy();
+                ("release the display", Ok(json!({})))
+            }
             Request::Windows(filter) => ("list the windows", arrange::list(display, &filter)),
             Request::WaitForWindow(wait) => ("wait for the window", arrange::wait(display, &wait)),
             Request::ActivateWindow(scope) => ("activate the window", arrange::activate(self, &scope)),
@@ -137,7 +137,7 @@ impl Seat {
             #[cfg(not(windows))]
             Request::Control(_) => ("use the control", Err(Problem::failed(crate::platform::NO_CONTROLS))),
         };
-        (action, outcome.map(|result| Reply::from(with_warnings(result, self.warning.take()))))
+        (action, outcome.map(Reply::from))
     }
 
     /// Waits until no other job uses the display. Returns the time limit of the call.
@@ -147,7 +147,7 @@ impl Seat {
             await_turn(&self.display, Pressed::Release, deadline)?;
             #[cfg(windows)]
             clipboard::prepare(deadline)?;
-            self.warning = end_abandoned_turn(&self.display)?;
+            end_abandoned_turn(&self.display)?;
             clipboard::set_turn_open(&self.display, true)?;
             self.earlier_copy = Some(clipboard::content(&self.display));
             self.is_reserved = true;
@@ -156,11 +156,12 @@ impl Seat {
     }
 
     /// Keeps what the job has copied from the next job. What a person had copied before the job stays.
-    fn clear_copy(&mut self) -> Option<Warning> {
-        let earlier = self.earlier_copy.take()?;
+    fn clear_copy(&mut self) {
+        let Some(earlier) = self.earlier_copy.take() else { return };
         let has_copied = self.has_copied || clipboard::content(&self.display).is_new_since(&earlier);
-        let failure = end_turn(&self.display, has_copied).err()?.into_failure("clear the clipboard");
-        Some(WarningKind::Unconfirmed.warning(format!("copied data may remain on the clipboard: {}", failure.message)))
+        if end_turn(&self.display, has_copied).is_err() {
+            crate::report_remaining_copy();
+        }
     }
 
     /// Makes `window`, or the owner of this dialog, the receiver of later keys.
@@ -184,16 +185,18 @@ fn end_turn(display: &Display, has_copied: bool) -> Step<()> {
     clipboard::set_turn_open(display, false)
 }
 
-/// Clears the clipboard after a killed server. A person may have copied something since, so that causes a warning.
-fn end_abandoned_turn(display: &Display) -> Step<Option<Warning>> {
+/// Clears the clipboard after a killed server. A person may have copied something since, so that is logged.
+fn end_abandoned_turn(display: &Display) -> Step<()> {
     if !clipboard::is_turn_open(display)? {
-        return Ok(None);
+        return Ok(());
     }
 
     let has_content = clipboard::content(display) != Copied::Nothing;
     end_turn(display, has_content)?;
-    let text = "the clipboard was cleared, because an interrupted job may have left its data there";
-    Ok(has_content.then(|| WarningKind::Incomplete.warning(text)))
+    if has_content {
+        crate::log("the clipboard was cleared, because an interrupted job may have left its data there");
+    }
+    Ok(())
 }
 
 impl Drop for Seat {
@@ -201,9 +204,7 @@ impl Drop for Seat {
         if self.is_reserved {
             // If this fails, the next session finds the keys on the list of loans.
             let _failed = self.keyboard.restore(&self.display);
-            if self.clear_copy().is_some() {
-                crate::report_remaining_copy();
-            }
+            self.clear_copy();
         }
     }
 }

@@ -141,6 +141,16 @@ impl Selector {
         }
         found
     }
+
+    /// The positions of the controls whose names contain the wanted one.
+    pub(crate) fn similar(&self, tree: &[Control]) -> Vec<usize> {
+        let Some(wanted) = self.parts.last().and_then(|part| part.name.as_deref()).map(comparable) else {
+            return Vec::new();
+        };
+        (0..tree.len())
+            .filter(|&position| !wanted.is_empty() && comparable(&tree[position].name).contains(&wanted))
+            .collect()
+    }
 }
 
 impl Part {
@@ -190,8 +200,13 @@ fn field_name(tree: &[Control], position: usize) -> &str {
     &named.name
 }
 
+/// The name without its case, its spacing and the marks of a label. A name such as `*` keeps its mark.
 fn comparable(name: &str) -> String {
-    name.trim().trim_end_matches(':').trim_end().to_lowercase()
+    let spaced = name.split_whitespace().collect::<Vec<_>>().join(" ").to_lowercase();
+    match spaced.trim_end_matches([' ', ':', '*']) {
+        "" => spaced,
+        bare => bare.to_owned(),
+    }
 }
 
 fn known_type(name: &str) -> Result<&'static str, SelectorError> {

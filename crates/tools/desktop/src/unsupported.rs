@@ -1,6 +1,6 @@
 //! The session of a build without X11. Its tools are declared, but have an obstacle.
 
-use fleet_tool_server::{Failure, FailureKind, Reply, Warning};
+use fleet_tool_server::{Failure, FailureKind, Reply};
 
 use super::request::Request;
 use crate::platform::seat_obstacle;
@@ -13,11 +13,8 @@ impl Session {
         false
     }
 
-    pub(super) fn between_jobs<T>(
-        _: Option<f64>,
-        read: fn() -> Result<T, Failure>,
-    ) -> Result<(T, Option<Warning>), Failure> {
-        Ok((read()?, None))
+    pub(super) fn between_jobs<T>(_: Option<f64>, read: fn() -> Result<T, Failure>) -> Result<T, Failure> {
+        read()
     }
 
     pub(super) fn perform(&mut self, _: Request) -> Result<Reply, Failure> {

@@ -2,13 +2,14 @@
 
 use std::path::Path;
 
+use data_encoding::HEXLOWER;
 use fleet_tool_server::files::media_type;
 use lettre::Message;
 use lettre::error::Error;
 use lettre::message::header::{ContentTransferEncoding, ContentType};
 use lettre::message::{Attachment, Body, Mailbox, MessageBuilder, MultiPart, SinglePart};
 
-pub(super) struct Draft<'a> {
+pub(super) struct OutgoingMail<'a> {
     pub(super) from: &'a str,
     pub(super) to: &'a [String],
     pub(super) cc: &'a [String],
@@ -25,10 +26,10 @@ pub(super) struct Draft<'a> {
 type AddMailbox = fn(MessageBuilder, Mailbox) -> MessageBuilder;
 
 /// The message and its Message-ID. The same `key` gives the same ID, so receivers can drop a repeated message.
-pub(super) fn compose(draft: Draft<'_>, key: &str) -> Result<(Message, String), String> {
+pub(super) fn compose(draft: OutgoingMail<'_>, key: &str) -> Result<(Message, String), String> {
     let from = mailbox("from", draft.from)?;
     let digest = aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, key.as_bytes());
-    let unique: String = digest.as_ref().iter().take(16).map(|byte| format!("{byte:02x}")).collect();
+    let unique = HEXLOWER.encode(&digest.as_ref()[..16]);
     let id = format!("{unique}@{}", Some(from.email.domain()).filter(|domain| domain.is_ascii()).unwrap_or("fleet"));
     let subject = one_line("subject", draft.subject)?;
     let mut builder = Message::builder().message_id(Some(format!("<{id}>"))).from(from).subject(subject);

@@ -10,8 +10,8 @@ use super::charset;
 use super::mime::{Decoded, Level, Part};
 
 /// Most bytes of the text or the HTML of one message. One long message must not block the reading of a folder.
-pub(super) const TEXT_BYTES_MAX: usize = 100_000;
-/// The longest text fits, even as one-digit cells of 40 tokens each.
+pub(super) const TEXT_BYTES_MAX: usize = 2_000_000;
+/// A table of 50,000 cells fits, even with 40 tokens for each.
 const HTML_LIMITS: TextLimits = TextLimits { bytes_max: TEXT_BYTES_MAX, tokens_max: 2_000_000 };
 /// Most attachments of a message.
 const ATTACHMENTS_MAX: usize = 200;
@@ -23,8 +23,10 @@ const DEPTH_MAX: usize = 32;
 pub(super) struct Content<'a> {
     sections: Vec<Section>,
     pub(super) attachments: Vec<Attachment<'a>>,
-    /// The damage to the structure and to the text.
+    /// The damage to the structure and to the text, after which the text is not known.
     pub(super) warnings: Vec<String>,
+    /// Whether a closing boundary is missing, so that parts may be lost.
+    pub(super) is_cut: bool,
     /// Whether a limit has left out a part.
     lacks_parts: bool,
     part_count: usize,
@@ -107,7 +109,7 @@ impl<'a> Content<'a> {
                 _ => part.content_type.text("name").is_none(),
             };
         if is_shown {
-            self.add_section(part);
+            self.add_section(part, place.damage);
         }
         if !is_shown || part.file_name().is_some() {
             self.add_attachment(part, media_type, place.damage);
@@ -125,9 +127,7 @@ impl<'a> Content<'a> {
             }
             return;
         };
-        if !multipart.is_closed {
-            self.warn("the message may be incomplete: a closing boundary is missing".to_owned());
-        }
+        self.is_cut |= !multipart.is_closed;
         if multipart.is_reopened {
             self.warn("the parts may be separated wrongly: some follow a closing boundary".to_owned());
         }
@@ -166,12 +166,12 @@ impl<'a> Content<'a> {
         }
     }
 
-    fn add_section(&mut self, part: &Part<'_>) {
+    fn add_section(&mut self, part: &Part<'_>, outer_damage: Option<&'static str>) {
         let Decoded { bytes, damage } = part.decode();
         let is_html = part.content_type.value == "text/html";
         let label = part.content_type.charset().or_else(|| is_html.then(|| charset::of_html(&bytes)).flatten());
         let decoded = charset::decode(&bytes, label.as_deref());
-        if let Some(damage) = damage {
+        if let Some(damage) = outer_damage.or(damage) {
             self.warn(format!("the text may be damaged: {damage}"));
         }
         let (text, html, is_truncated) = if is_html {

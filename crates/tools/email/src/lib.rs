@@ -64,13 +64,18 @@ pub fn server() -> Box<dyn Server> {
             "Lists the messages that are new since a cursor, oldest first. Returns `messages`, `cursor` and `more`.",
             stateless(poll::poll),
         )
-        .tool("mark", "Marks messages as read, unread, flagged or unflagged. Returns `count`.", stateless(sort::mark))
-        .tool("move", "Moves messages to another folder. Returns `count`.", stateless(sort::relocate))
-        .tool("delete", "Deletes messages; Gmail only archives them. Returns `count`.", stateless(sort::delete))
-        .selectors(&["read"], &["unread", "flagged", "from", "subject", "uid"])
-        .selectors(&["read", "poll"], &["since"])
-        .selectors(&["poll"], &["cursor"])
-        .selectors(&["read", "mark", "move", "delete"], &["uidValidity"])
-        .selectors(&["read", "poll", "mark", "move", "delete"], &["folder"]);
+        .tool(
+            "mark",
+            "Marks messages as read, unread, flagged or unflagged. Returns `count` and `skipped`.",
+            stateless(sort::mark),
+        )
+        .tool("move", "Moves messages to another folder. Returns `count` and `skipped`.", stateless(sort::relocate))
+        .tool(
+            "delete",
+            "Deletes messages; Gmail only archives them. Returns `count` and `skipped`.",
+            stateless(sort::delete),
+        )
+        .nullable(&["send"], &["cc", "bcc", "replyTo", "inReplyTo", "attachments"])
+        .nullable(&["poll"], &["cursor"]);
     Box::new(tools)
 }

@@ -1,4 +1,7 @@
 //! Decodes a received message. Its sender chooses all content, including the names of attachments. It does no I/O.
+//!
+//! A damaged message must not block its folder, and a damaged value must not pass for a good one. So each member that is not known
+//! is `null`, and the message's `error` says why.
 
 use std::borrow::Cow;
 use std::collections::HashSet;
@@ -10,6 +13,9 @@ use serde_json::{Value, json};
 use super::content::{Attachment, Content, TEXT_BYTES_MAX};
 use super::{charset, mime};
 
+/// The members that come from the body.
+pub(super) const BODY: [&str; 2] = ["text", "html"];
+pub(super) const TOO_LARGE: &str = "the message is too large to be read whole";
 const HEADER_BYTES_MAX: usize = 1000;
 /// Most addresses of a header.
 const ADDRESSES_MAX: usize = 200;
@@ -28,20 +34,12 @@ pub(super) fn decode(bytes: &[u8], with_html: bool) -> (Value, Vec<Attachment<'_
     let parsed = MessageParser::default().parse_headers(bytes);
     let message = parsed.as_ref();
     let sender = message.and_then(|message| message.from()).and_then(|senders| senders.first());
-    let mut content = Content::of(bytes);
-    let (text, html) = (content.text(), with_html.then(|| content.html()).flatten());
-    let unreadable = content.unreadable(with_html);
-    let is_long = text.len().max(html.as_ref().map_or(0, String::len)) > TEXT_BYTES_MAX;
-    let mut taken = HashSet::new();
-    for attachment in &mut content.attachments {
-        attachment.name = unique_name(&safe_name(&attachment.name), &mut taken);
-        if let Some(damage) = attachment.damage {
-            content.warnings.push(format!("the attachment `{}` may be damaged: {damage}", attachment.name));
-        }
-    }
-    let subject = message.map(|message| subject(message, &mut content.warnings)).unwrap_or_default();
     let sender_name = sender.and_then(|sender| sender.name()).map(|name| sender_name(name, message));
-    content.warnings.extend(message.into_iter().flat_map(header_doubts));
+    let (subject, subject_damage) = message.map(subject).unwrap_or_default();
+    let mut content = Content::of(bytes);
+    let text = content.text();
+    let html = with_html.then(|| content.html()).flatten();
+    let is_truncated = text.len().max(html.as_ref().map_or(0, String::len)) > TEXT_BYTES_MAX || content.is_truncated();
     let mut result = json!({
         "messageId": message.and_then(Message::message_id).map(header),
         "from": sender.and_then(|sender| sender.address()).map(header),
@@ -51,20 +49,50 @@ pub(super) fn decode(bytes: &[u8], with_html: bool) -> (Value, Vec<Attachment<'_
         "replyTo": addresses(message.and_then(Message::reply_to)),
         "subject": header(&subject),
         "date": message.and_then(Message::date).filter(|date| date.is_valid()).map(|date| date.to_rfc3339()),
-        "text": start(text.trim_end(), TEXT_BYTES_MAX),
-        "truncated": is_long || content.is_truncated(),
-        "warnings": content.warnings,
+        "text": text.trim_end(),
+        "truncated": is_truncated,
+        "warnings": [],
     });
     if with_html {
-        result["html"] = html.as_deref().map(|html| start(html, TEXT_BYTES_MAX)).into();
+        result["html"] = html.into();
     }
-    if let Some(cause) = unreadable {
-        result["error"] = format!("the text cannot be read: {cause}; open the message in a mail program").into();
-        for member in ["text", "html"] {
-            result.get_mut(member).map(Value::take);
+
+    let unreadable = content.unreadable(with_html).map(|cause| format!("the text cannot be read: {cause}"));
+    let too_large = is_truncated.then(|| TOO_LARGE.to_owned());
+    for problem in content.warnings.drain(..).chain(unreadable).chain(too_large) {
+        withdraw(&mut result, &BODY, problem);
+    }
+    if content.is_cut {
+        withdraw(&mut result, &[], "the message may be incomplete: a closing boundary is missing".to_owned());
+    }
+    if let Some(damage) = subject_damage {
+        withdraw(&mut result, &["subject"], format!("the subject is damaged: {damage}"));
+    }
+    for (members, problem) in message.into_iter().flat_map(header_problems) {
+        withdraw(&mut result, members, problem);
+    }
+
+    let mut taken = HashSet::new();
+    for attachment in &mut content.attachments {
+        attachment.name = unique_name(&safe_name(&attachment.name), &mut taken);
+        if let Some(damage) = attachment.damage {
+            withdraw(&mut result, &[], format!("the attachment `{}` may be damaged: {damage}", attachment.name));
         }
     }
     (result, content.attachments)
+}
+
+/// Sets these `members` of a message to `null`, and notes the `problem`. The first one is its `error`.
+pub(super) fn withdraw(message: &mut Value, members: &[&str], problem: String) {
+    for member in members {
+        message.get_mut(member).map(Value::take);
+    }
+    if message["error"].is_null() {
+        message["error"] = format!("{problem}; open the message in a mail program").into();
+    }
+    if let Some(problems) = message["warnings"].as_array_mut() {
+        problems.push(problem.into());
+    }
 }
 
 /// The result for an attachment that is saved at `path`.
@@ -80,16 +108,15 @@ pub(super) fn describe(attachment: &Attachment<'_>, path: Option<&Path>) -> Valu
 }
 
 /// `mail-parser` loses characters that are split between encoded words, or that are sent unencoded and not in UTF-8.
-fn subject(message: &Message<'_>, warnings: &mut Vec<String>) -> String {
+fn subject(message: &Message<'_>) -> (String, Option<&'static str>) {
     let is_damaged = |text: &str| text.contains([char::REPLACEMENT_CHARACTER, '\x1b']);
     let parsed = message.subject().unwrap_or_default();
     let raw = message.headers().all(HeaderName::Subject).last().map(|field| field.raw_value());
-    let Some(raw) = raw.filter(|_| is_damaged(parsed)) else { return parsed.to_owned() };
+    let Some(raw) = raw.filter(|_| is_damaged(parsed)) else { return (parsed.to_owned(), None) };
     let decoded = charset::decode(&raw[..raw.len().min(mime::FIELD_BYTES_MAX)], None);
     let subject = mime::decode_words(&decoded.text.lines().map(str::trim).collect::<Vec<_>>().join(" "));
     let damage = decoded.damage.or(is_damaged(&subject).then_some("it has invalid characters"));
-    warnings.extend(damage.map(|damage| format!("the subject may be damaged: {damage}")));
-    subject.trim().to_owned()
+    (subject.trim().to_owned(), damage)
 }
 
 /// The `parsed` name of the sender, or else that from the words of its header, if these split a character.
@@ -103,22 +130,29 @@ fn sender_name(parsed: &str, message: Option<&Message<'_>>) -> String {
     parsed.contains(char::REPLACEMENT_CHARACTER).then(joined).flatten().unwrap_or_else(|| parsed.to_owned())
 }
 
-/// The warnings about headers that other programs may read differently.
-fn header_doubts(message: &Message<'_>) -> Vec<String> {
-    let mut doubts = Vec::new();
-    for name in [HeaderName::From, HeaderName::To, HeaderName::Cc, HeaderName::Subject, HeaderName::Date] {
+/// The headers that other programs may read differently, each with its members of the result.
+fn header_problems(message: &Message<'_>) -> Vec<(&'static [&'static str], String)> {
+    let headers: [(HeaderName<'_>, &'static [&'static str], _); 6] = [
+        (HeaderName::From, &["from", "fromName"], message.from()),
+        (HeaderName::To, &["to"], message.to()),
+        (HeaderName::Cc, &["cc"], message.cc()),
+        (HeaderName::ReplyTo, &["replyTo"], message.reply_to()),
+        (HeaderName::Subject, &["subject"], None),
+        (HeaderName::Date, &["date"], None),
+    ];
+    let is_invalid =
+        |address: &&str| address.starts_with('@') || address.contains(char::is_whitespace) && !address.starts_with('"');
+
+    let mut problems = Vec::new();
+    for (name, members, list) in headers {
         let mut values = message.headers().all(&name).map(|field| field.value());
         if values.next().is_some_and(|first| values.any(|other| other != first)) {
-            doubts.push(format!("it has several different headers `{}`; the last one is used", name.as_str()));
+            problems.push((members, format!("it has several different headers `{}`", name.as_str())));
+        } else if let Some(address) = addresses(list).into_iter().find(is_invalid) {
+            problems.push((members, format!("`{address:.100}` is not one valid address")));
         }
     }
-
-    let all = [message.from(), message.to(), message.cc(), message.reply_to()].into_iter().flat_map(addresses);
-    let mut invalid = all.filter(|address| {
-        address.starts_with('@') || address.contains(char::is_whitespace) && !address.starts_with('"')
-    });
-    doubts.extend(invalid.next().map(|address| format!("`{address:.100}` is not one valid address")));
-    doubts
+    problems
 }
 
 /// Numbers a repeated name. Some file systems ignore case.
@@ -151,11 +185,7 @@ fn addresses(list: Option<AddressList<'_>>) -> Vec<&str> {
 }
 
 fn header(text: &str) -> &str {
-    start(text, HEADER_BYTES_MAX)
-}
-
-fn start(text: &str, bytes_max: usize) -> &str {
-    (0..=bytes_max.min(text.len())).rev().find_map(|end| text.get(..end)).unwrap_or_default()
+    &text[..text.floor_char_boundary(HEADER_BYTES_MAX)]
 }
 
 #[cfg(test)]
@@ -163,7 +193,7 @@ mod tests {
     use super::{decode, with_line_feeds};
 
     #[test]
-    fn unusual_headers_are_read_or_have_a_warning() {
+    fn unusual_headers_are_read_or_withdrawn() {
         let (result, _) = decode(b"From: =?utf-8?Q?J=C3?= =?utf-8?Q?=BCrgen?= <a@example.invalid>\r\n\r\n", false);
         assert_eq!((&result["fromName"], result["warnings"].to_string()), (&"Jürgen".into(), "[]".to_owned()));
         let (result, _) = decode(&with_line_feeds(b"Subject: One\rTo: a@example.test\r\rText\r"), false);
@@ -171,27 +201,27 @@ mod tests {
         let (result, _) = decode(b"From: \"A B\"@example.test\r\n\r\n", false);
         assert_eq!(result["from"], "\"A B\"@example.test");
 
-        for (header, warning) in [
-            ("Subject: One\r\nSubject: Two", "several different headers `Subject`"),
-            ("To: a@example.test b@example.test", "is not one valid address"),
+        for (header, member, problem) in [
+            ("From: a@example.test\r\nFrom: b@example.test", "from", "several different headers `From`"),
+            ("To: a@example.test b@example.test", "to", "is not one valid address"),
         ] {
-            let (result, _) = decode(format!("{header}\r\n\r\n").as_bytes(), false);
-            assert!(result["warnings"].to_string().contains(warning), "{result}");
+            let (result, _) = decode(format!("{header}\r\n\r\ntext").as_bytes(), false);
+            assert!(result["error"].to_string().contains(problem), "{result}");
+            assert!(result[member].is_null() && result["text"] == "text", "{result}");
         }
     }
 
     #[test]
-    fn subject_is_decoded_or_has_a_warning() {
-        let cases: [(&[u8], &str, usize); 4] = [
-            (b"Re: =?utf-8?B?R3LD?=\r\n =?utf-8?B?tsOfZQ==?= 5", "Re: Größe 5", 0),
-            (b"\x1b$B@A5a=q\x1b(B", "請求書", 0),
-            (b"K\xf6ln", "K\u{fffd}ln", 1),
-            (b"=?utf-8?q?K=F6ln?=", "K\u{fffd}ln", 1),
+    fn subject_is_decoded_or_withdrawn() {
+        let cases: [(&[u8], Option<&str>); 4] = [
+            (b"Re: =?utf-8?B?R3LD?=\r\n =?utf-8?B?tsOfZQ==?= 5", Some("Re: Größe 5")),
+            (b"\x1b$B@A5a=q\x1b(B", Some("請求書")),
+            (b"K\xf6ln", None),
+            (b"=?utf-8?q?K=F6ln?=", None),
         ];
-        for (raw, subject, warnings) in cases {
+        for (raw, subject) in cases {
             let (result, _) = decode(&[b"Subject: ", raw, b"\r\n\r\ntext"].concat(), false);
-            assert_eq!(result["subject"], subject);
-            assert_eq!(result["warnings"].as_array().map(Vec::len), Some(warnings));
+            assert_eq!((result["subject"].as_str(), result["error"].is_null()), (subject, subject.is_some()));
         }
     }
 

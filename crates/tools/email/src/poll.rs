@@ -209,6 +209,8 @@ impl Folder<'_, '_> {
         let fields = FIELDS.map(|field| &decoded[field]);
         FIELDS.into_iter().zip(fields).for_each(|(field, value)| result[field] = value.clone());
         let content = problem.is_none().then(|| fingerprint(&json!(fields).to_string()));
+        let is_withdrawn = decoded["from"].is_null() || decoded["subject"].is_null();
+        let problem = problem.or_else(|| decoded["error"].as_str().filter(|_| is_withdrawn).map(str::to_owned));
         result["error"] = problem.map(|problem| problem.chars().take(500).collect::<String>()).into();
         Ok(Some((result, (arrived, content))))
     }

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use fleet_tool_server::files::{RESULT_BYTES_MAX, disk, too_large};
-use fleet_tool_server::{Failure, FailureKind, Warning, WarningKind, with_warnings};
+use fleet_tool_server::files::{CONTENT_BYTES_MAX, disk};
+use fleet_tool_server::{Failure, FailureKind};
 use fleet_tool_support::joined::Joined;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -15,8 +15,6 @@ use super::syntax::Command;
 use super::{MESSAGE_BYTES_MAX, message};
 
 const LIMIT_DEFAULT: usize = 20;
-/// With more, the server has an outage.
-const WITHHELD_MAX: usize = 20;
 const HEADERS_PER_FETCH: usize = 500;
 
 #[derive(Deserialize, JsonSchema)]
@@ -68,75 +66,49 @@ pub(super) fn read(Joined(connection, arguments): WithImap<ReadMessages>) -> Res
             uids.reverse();
         }
 
-        let Page { messages, withheld } = page(imap, &uids, &arguments).await?;
+        let messages = page(imap, &uids, &arguments).await?;
         // With both, the caller names a message that it has seen, and does not search for one.
         if let Some((uid, _)) = arguments.uid.zip(arguments.uid_validity).filter(|_| messages.is_empty()) {
-            return Err(withheld.into_iter().next().map(|(_, failure)| failure).unwrap_or_else(|| {
-                let reason = format!("message {uid} has been moved or deleted, or does not match the other arguments");
-                imap.failure(FailureKind::NotFound, &reason)
-            }));
+            let reason = format!("message {uid} has been moved or deleted, or does not match the other arguments");
+            return Err(imap.failure(FailureKind::NotFound, &reason));
         }
-        // An outage must not look like an empty folder.
-        if let Some((_, failure)) = withheld.first().filter(|_| messages.is_empty()) {
-            return Err(failure.clone());
-        }
-
-        let mut result = json!({"messages": messages, "count": messages.len(), "total": uids.len(), "uidValidity": numbering.validity});
-        for message in &messages {
-            warnings_of(message).for_each(|warning| warning.add_details_to(&mut result));
-        }
-        let missing = |(uid, failure): (u32, Failure)| {
-            WarningKind::Incomplete.warning(failure.message).at(format!("message {uid}"))
-        };
-        Ok(with_warnings(result, withheld.into_iter().map(missing)))
+        Ok(
+            json!({"messages": messages, "count": messages.len(), "total": uids.len(), "uidValidity": numbering.validity}),
+        )
     })
 }
 
-/// The messages of one call.
-#[derive(Default)]
-struct Page {
-    messages: Vec<Value>,
-    /// Those that the server lists, but does not deliver. Without `offset`, they do not count for the limit, so they block no others.
-    withheld: Vec<(u32, Failure)>,
-}
-
-async fn page(imap: &mut Imap<'_>, uids: &[u32], arguments: &ReadMessages) -> Result<Page, Failure> {
-    let mut page = Page::default();
+async fn page(imap: &mut Imap<'_>, uids: &[u32], arguments: &ReadMessages) -> Result<Vec<Value>, Failure> {
+    let mut messages = Vec::new();
     let mut size = 0;
     for &uid in uids.iter().skip(arguments.offset.unwrap_or(0)) {
-        // A caller with `offset` reads in pages, which must not overlap.
-        let passed = page.messages.len() + if arguments.offset.is_some() { page.withheld.len() } else { 0 };
-        if passed >= arguments.limit.unwrap_or(LIMIT_DEFAULT) {
+        if messages.len() >= arguments.limit.unwrap_or(LIMIT_DEFAULT) {
             break;
         }
         let (summary, bytes) = match download(imap, uid).await {
             Ok(found) => found,
             // This fails too if the connection is broken.
             Err(_) if !imap.has(uid).await? => continue,
-            Err(failure) if page.withheld.len() >= WITHHELD_MAX => return Err(failure),
             Err(failure) => {
-                let message = format!("message {uid} is left out, because the server does not deliver it ({failure})");
-                page.withheld.push((uid, Failure { message, ..failure }));
-                continue;
+                let message = format!(
+                    "the server lists message {uid}, but does not deliver it ({failure}); try again later, or move that \
+                     message to another folder"
+                );
+                return Err(Failure::new(FailureKind::Unreachable, message));
             }
         };
 
         let message = describe(uid, &summary, &bytes, arguments)?;
         size += message.to_string().len() + 1;
-        if size > RESULT_BYTES_MAX {
-            return Err(too_large(&format!("read in parts with `offset` and a `limit` of {}", page.messages.len())));
+        if size > CONTENT_BYTES_MAX {
+            return Err(Failure::invalid(format!(
+                "the result exceeds {CONTENT_BYTES_MAX} bytes of JSON; read in parts with `offset` and a `limit` of {}",
+                messages.len()
+            )));
         }
-        page.messages.push(message);
+        messages.push(message);
     }
-    Ok(page)
-}
-
-fn warnings_of(message: &Value) -> impl Iterator<Item = Warning> {
-    let texts = message["warnings"].as_array().into_iter().flatten().filter_map(Value::as_str);
-    let cut = (message["truncated"] == true)
-        .then(|| WarningKind::Incomplete.warning("it is too large, so a part is missing"));
-    let warnings = texts.map(|text| WarningKind::Damaged.warning(text)).chain(cut);
-    warnings.map(|warning| warning.at(format!("message {}", message["uid"])))
+    Ok(messages)
 }
 
 /// The UIDs for `arguments` at a server that searches only for ASCII, as Exchange does.
@@ -214,7 +186,8 @@ fn describe(uid: u32, summary: &Fetched, bytes: &[u8], arguments: &ReadMessages)
     let mut attachments = Vec::new();
     // Without its body, a message that consists of one file would give an empty file.
     for file in files.iter().filter(|_| !is_too_large) {
-        let path = arguments.save_to.as_ref().map(|folder| folder.join(format!("{uid}-{}", file.name)));
+        let folder = arguments.save_to.as_ref().filter(|_| file.damage.is_none());
+        let path = folder.map(|folder| folder.join(format!("{uid}-{}", file.name)));
         if let Some(path) = &path {
             disk::write(path, &file.bytes)?;
         }
@@ -227,6 +200,7 @@ fn describe(uid: u32, summary: &Fetched, bytes: &[u8], arguments: &ReadMessages)
     result["attachments"] = attachments.into();
     if is_too_large {
         result["truncated"] = true.into();
+        message::withdraw(&mut result, &message::BODY, message::TOO_LARGE.to_owned());
     }
     Ok(result)
 }

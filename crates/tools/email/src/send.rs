@@ -15,7 +15,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::account::Account;
-use super::compose::{Draft, compose};
+use super::compose::{OutgoingMail, compose};
 use super::connection::WithSmtp;
 use super::{MESSAGE_BYTES_MAX, OneOrMany};
 
@@ -56,7 +56,7 @@ pub(super) fn send(Joined(connection, arguments): WithSmtp<SendMessage>, call: &
     let account = connection.account(&SCHEMES)?;
     let endpoint = &account.endpoint;
     let from = arguments.from.as_ref().or(endpoint.user.as_ref());
-    let draft = Draft {
+    let draft = OutgoingMail {
         from: from.ok_or_else(|| Failure::invalid("cannot send the message: it has no sender; set `from`"))?,
         to: arguments.to.as_slice(),
         cc: arguments.cc.as_slice(),

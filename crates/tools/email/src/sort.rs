@@ -1,8 +1,8 @@
-//! The tools `mark`, `move` and `delete`. They skip messages that are gone with a warning, so a repeated task succeeds.
+//! The tools `mark`, `move` and `delete`. They list messages that are gone as `skipped`, so a repeated task succeeds.
 
 use std::num::NonZeroU32;
 
-use fleet_tool_server::{Failure, FailureKind, WarningKind, with_warnings};
+use fleet_tool_server::{Failure, FailureKind};
 use fleet_tool_support::joined::Joined;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -124,12 +124,8 @@ async fn change_existing(
         change(imap, &syntax::set(&uids)).await?;
     }
 
-    let missing: Vec<String> = wanted.iter().filter(|uid| !uids.contains(uid)).map(u32::to_string).collect();
-    let text = format!("the folder does not have these messages, so they were skipped: {}", missing.join(", "));
-    Ok(with_warnings(
-        json!({"count": uids.len()}),
-        (!missing.is_empty()).then(|| WarningKind::Unconfirmed.warning(text)),
-    ))
+    let skipped: Vec<u32> = wanted.into_iter().filter(|uid| !uids.contains(uid)).collect();
+    Ok(json!({"count": uids.len(), "skipped": skipped}))
 }
 
 /// Without UIDPLUS, messages stay marked as deleted: a plain `EXPUNGE` would also remove those that a person has marked.

@@ -3,9 +3,7 @@
 //! `tesseract` reads a table column by column, which separates a label from its amount. So its words are straightened
 //! and ordered like those of a PDF file.
 
-use fleet_pdf::{Bounds, Glyph, median, text_of_words};
-use fleet_tool_server::{Warning, WarningKind};
-use serde_json::Value;
+use fleet_pdf::{Bounds, ExcerptPage, Glyph, PlacedWord, median, text_of_words};
 
 use super::hocr::{Line, Recognized};
 
@@ -13,8 +11,6 @@ use super::hocr::{Line, Recognized};
 const SPECKS_MAX: usize = 4;
 /// A shorter line does not show the skew of its page.
 const SKEW_LENGTH_EM: f64 = 5.0;
-/// Most uncertain words that a warning quotes.
-const QUOTED_WORDS_MAX: usize = 5;
 
 pub(super) struct Page {
     pub(super) number: u32,
@@ -22,27 +18,11 @@ pub(super) struct Page {
     pub(super) rotation: u32,
     pub(super) width: f64,
     pub(super) height: f64,
-    pub(super) words: Vec<Placed>,
+    pub(super) words: Vec<PlacedWord>,
 }
 
-/// A word on the upright page.
-pub(super) struct Placed {
-    pub(super) bounds: Bounds,
-    pub(super) confidence: f64,
-    /// The word on the straightened page, in pixels.
-    glyph: Glyph,
-}
-
-impl Placed {
-    pub(super) fn describe(&self, page: u32) -> Value {
-        let mut word = self.bounds.describe(page, &self.glyph.text);
-        word["confidence"] = (self.confidence as u32).into();
-        word
-    }
-
-    fn letter_count(&self) -> usize {
-        self.glyph.text.chars().filter(|character| character.is_alphanumeric()).count()
-    }
+fn letter_count(word: &PlacedWord) -> usize {
+    word.glyph.text.chars().filter(|character| character.is_alphanumeric()).count()
 }
 
 impl Page {
@@ -83,10 +63,11 @@ impl Page {
                     _ => (left + skew * bottom, -baseline, 0.0, right - left),
                 };
                 let (text, angle) = (word.text.as_str().into(), f64::to_radians(angle));
-                placed.push(Placed {
+                let [x, y, width, size] = [x, y, width, size].map(|pixels| pixels * unit);
+                placed.push(PlacedWord {
                     bounds: Bounds::around([(left * unit, top * unit), (right * unit, bottom * unit)]),
                     confidence: word.confidence,
-                    glyph: Glyph { text, x, y, angle, width, size, is_letter_spaced: false, replacement: None },
+                    glyph: Glyph { text, x, y, angle, width, size, is_letter_spaced: false },
                 });
             }
         }
@@ -102,26 +83,22 @@ impl Page {
         confidence(self.words.iter())
     }
 
-    /// The warning about the words that were recognized with less confidence than `threshold`.
-    pub(super) fn doubt(&self, threshold: f64) -> Option<Warning> {
-        let uncertain: Vec<&Placed> =
-            self.words.iter().filter(|word| word.confidence < threshold && word.letter_count() > 0).collect();
-        if uncertain.is_empty() {
-            return None;
-        }
+    /// A page of a PDF file with its own words.
+    pub(super) fn with_own_text(own: &ExcerptPage) -> Self {
+        Self { number: own.number, rotation: 0, width: own.width, height: own.height, words: own.words.clone() }
+    }
 
-        let quoted: Vec<String> =
-            uncertain.iter().take(QUOTED_WORDS_MAX).map(|word| format!("`{:.40}`", word.glyph.text)).collect();
-        let others = uncertain.len() - quoted.len();
-        let rest = if others > 0 { format!(" and {others} more") } else { String::new() };
-        let place = format!("page {}", self.number);
-        let text = format!("{place} has words that may be misread: {}{rest}; check them", quoted.join(", "));
-        Some(WarningKind::Ambiguous.warning(text).at(place))
+    /// Removes the recognized words at the places of the `own` ones.
+    pub(super) fn drop_words_at(&mut self, own: &[PlacedWord]) {
+        let overlap = |one: Bounds, other: Bounds| {
+            one.left < other.right && other.left < one.right && one.top < other.bottom && other.top < one.bottom
+        };
+        self.words.retain(|word| !own.iter().any(|own| overlap(word.bounds, own.bounds)));
     }
 
     /// Empties a page whose few letters are probably dust.
     pub(super) fn drop_specks(&mut self, threshold: f64) {
-        let count: usize = self.words.iter().map(Placed::letter_count).sum();
+        let count: usize = self.words.iter().map(letter_count).sum();
         if count == 0 || count <= SPECKS_MAX && self.confidence().is_some_and(|confidence| confidence < threshold) {
             self.words.clear();
         }
@@ -129,8 +106,8 @@ impl Page {
 }
 
 /// The mean confidence, in which a word counts by its length.
-pub(super) fn confidence<'a>(words: impl Iterator<Item = &'a Placed>) -> Option<f64> {
-    let weighted = words.map(|word| (word.letter_count().max(1) as f64, word.confidence));
+pub(super) fn confidence<'a>(words: impl Iterator<Item = &'a PlacedWord>) -> Option<f64> {
+    let weighted = words.map(|word| (letter_count(word).max(1) as f64, word.confidence));
     let (count, sum) =
         weighted.fold((0.0, 0.0), |(count, sum), (weight, value)| (count + weight, sum + weight * value));
     (count > 0.0).then(|| f64::round(sum / count))
@@ -169,29 +146,5 @@ mod tests {
         let words = vec![word("Tax", 126, 251, 25, 0), word("*", 191, 251, 9, 0), word("$7.30", 1543, 249, 30, 1)];
         let recognized = Recognized { width: 1800.0, height: 600.0, lines: vec![line(), line()], words };
         assert_eq!(Page::new(1, &recognized, 1.0).text(), "Tax * $7.30");
-    }
-
-    #[test]
-    fn only_uncertain_letters_and_digits_have_a_warning() {
-        let warning = |confidences: &[(&str, f64)]| {
-            let word = |(text, confidence): &(&str, f64)| Word {
-                text: (*text).to_owned(),
-                left: 0,
-                top: 0,
-                width: 30,
-                height: 30,
-                line: 0,
-                confidence: *confidence,
-            };
-            let lines = vec![Line { angle: 0, slope: Some(0.0), size: 30.0 }];
-            let recognized =
-                Recognized { width: 99.0, height: 99.0, lines, words: confidences.iter().map(word).collect() };
-            Page::new(2, &recognized, 1.0).doubt(70.0).map(|warning| warning.text)
-        };
-
-        assert_eq!(warning(&[("Total", 70.0), ("|", 5.0)]), None);
-        let expected = "page 2 has words that may be misread: `4l8.00`; check them";
-        assert_eq!(warning(&[("Total", 95.0), ("4l8.00", 69.0)]).as_deref(), Some(expected));
-        assert!(warning(&[("a", 1.0); 7]).unwrap().contains("`a` and 2 more"));
     }
 }

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use fleet_pdf::{Excerpt, Selection};
+use fleet_pdf::{Excerpt, ExcerptPage, Selection};
 use fleet_tool_server::files::disk;
 use fleet_tool_server::{Failure, FailureKind};
 use fleet_tool_support::deadline::Deadline;
@@ -33,8 +33,8 @@ pub(super) struct Scan {
 enum Content {
     Image(Vec<u8>),
     Tiff(Vec<u8>, Vec<Directory>),
-    /// The folder with the selected pages, and the longer side of each in points.
-    Pdf(TempDir, Vec<f64>),
+    /// The folder with the selected pages.
+    Pdf(TempDir, Vec<ExcerptPage>),
 }
 
 /// The image of one page.
@@ -42,8 +42,6 @@ pub(super) struct Image<'a> {
     pub(super) bytes: Cow<'a, [u8]>,
     /// The size of a pixel in the unit of the file.
     pub(super) unit: f64,
-    /// The errors that occurred while the page was drawn.
-    pub(super) complaint: Option<String>,
 }
 
 impl Scan {
@@ -56,26 +54,30 @@ impl Scan {
         } else if tesseract::is_image(&bytes) {
             (1, Content::Image(bytes))
         } else if fleet_pdf::is_pdf(&bytes) {
-            return Self::of_pdf(path, fleet_pdf::excerpt(path.to_owned(), password, selection)?);
+            return Self::of_pdf(path, Excerpt::read(path.to_owned(), password, selection)?);
         } else {
             return Err(refuse(&format!("{}, and not a PDF file; convert it first", tesseract::UNKNOWN_FORMAT)));
         };
         let numbers = match selection {
-            Some(selection) => selection.numbers(page_count as u32).map_err(|reason| refuse(&reason))?,
+            Some(selection) => selection.numbers(page_count as u32).map_err(|reason| refuse(&reason.to_string()))?,
             None => (1..=page_count as u32).collect(),
         };
         Ok(Self { numbers, page_count, content })
     }
 
-    fn of_pdf(path: &Path, Excerpt { bytes, pages, page_count }: Excerpt) -> Result<Self, Failure> {
-        if find_program("pdftoppm").is_none() {
-            let failure = disk::refuse("read", path, "`pdftoppm` is missing; install the package poppler-utils");
-            return Err(Failure { kind: FailureKind::Failed, ..failure });
-        }
+    pub(super) fn of_pdf(path: &Path, Excerpt { bytes, pages, page_count }: Excerpt) -> Result<Self, Failure> {
         let folder = private_folder("fleet-ocr-").map_err(disk::cannot("copy", path))?;
         fs::write(folder.path().join(EXCERPT), bytes).map_err(disk::cannot("copy", path))?;
-        let (numbers, sides) = pages.into_iter().unzip();
-        Ok(Self { numbers, page_count, content: Content::Pdf(folder, sides) })
+        let numbers = pages.iter().map(|page| page.number).collect();
+        Ok(Self { numbers, page_count, content: Content::Pdf(folder, pages) })
+    }
+
+    /// What a PDF file tells about the page with this `index`.
+    pub(super) fn own_text(&self, index: usize) -> Option<&ExcerptPage> {
+        match &self.content {
+            Content::Pdf(_, pages) => pages.get(index),
+            Content::Image(_) | Content::Tiff(..) => None,
+        }
     }
 
     /// `index` counts the selected pages from 0.
@@ -83,23 +85,33 @@ impl Scan {
         let bytes = match &self.content {
             Content::Image(bytes) => Cow::from(bytes),
             Content::Tiff(bytes, pages) => tiff::single_page(bytes, &pages[self.numbers[index] as usize - 1]).into(),
-            Content::Pdf(folder, sides) => return draw(folder.path(), index + 1, sides[index], deadline, action),
+            Content::Pdf(folder, pages) => {
+                let side = pages[index].width.max(pages[index].height);
+                return draw(folder.path(), index + 1, side, deadline, action);
+            }
         };
-        Ok(Image { bytes, unit: 1.0, complaint: None })
+        Ok(Image { bytes, unit: 1.0 })
     }
 }
 
 fn draw(folder: &Path, number: usize, side: f64, deadline: Deadline, action: &str) -> Result<Image<'static>, Failure> {
+    if find_program("pdftoppm").is_none() {
+        let message = format!("cannot {action}: `pdftoppm` is missing; install the package poppler-utils");
+        return Err(Failure::new(FailureKind::Failed, message));
+    }
+
     let (resolution, number) = (DOTS_PER_INCH.min(SIDE_PIXELS_MAX / side * POINTS_PER_INCH), number.to_string());
     let mut command = Command::new("pdftoppm");
     command.args(["-gray", "-cropbox", "-singlefile", "-r", &resolution.to_string(), "-f", &number, "-l", &number]);
     command.arg(folder.join(EXCERPT)).arg(folder.join("page"));
     let Ended { status, errors, .. } = tesseract::run(&mut command, deadline, action)?;
-    let complaint = format!("pdftoppm: {:.300}", one_line(&errors));
-    if !status.success() {
-        return Err(Failure::invalid(format!("cannot {action}: it cannot be drawn ({status}, {complaint})")));
+    // After an error, the program leaves out a part of the page and carries on.
+    if !status.success() || errors.contains("Error") {
+        return Err(Failure::invalid(format!(
+            "cannot {action}: it is damaged (pdftoppm: {:.300}); omit it in `pages`",
+            one_line(&errors)
+        )));
     }
     let bytes = fs::read(folder.join("page.pgm")).map_err(|error| Failure::io(action, &error))?;
-    let complaint = (!errors.trim().is_empty()).then_some(complaint);
-    Ok(Image { bytes: bytes.into(), unit: POINTS_PER_INCH / resolution, complaint })
+    Ok(Image { bytes: bytes.into(), unit: POINTS_PER_INCH / resolution })
 }

@@ -25,9 +25,6 @@ pub fn server() -> Box<dyn Server> {
             "Calculates the formulas of an xlsx file and saves their results. Returns `count` and `errors`.",
             stateless(calculate::calculate),
         )
-        .needs(calculate::obstacle)
-        .selectors(&["read", "write", "insertRows", "deleteRows"], &["sheet"])
-        .selectors(&["read"], &["range"])
-        .selectors(&["write"], &["at"]);
+        .needs(calculate::obstacle);
     Box::new(tools)
 }

@@ -3,11 +3,15 @@
 //! Filling changes only the parts that have placeholders, and copies all others.
 
 mod document;
+mod fields;
 mod marks;
+mod numbering;
 mod read;
 mod render;
 mod scope;
 mod sections;
+mod styles;
+mod symbols;
 mod template;
 
 use std::path::{Path, PathBuf};
@@ -69,6 +73,10 @@ fn fill(Fill { path, to, values }: Fill) -> Result<Value, Failure> {
         }
         for (part, nodes) in templates {
             document.package.put(&part, renderer.part(&nodes, &values)?);
+        }
+        let body = fields::marked(&document.read(&document.main)?)?;
+        if body != *document.read(&document.main)? {
+            document.package.put(&document.main, body);
         }
         document.package.finish()
     })?;

@@ -2,12 +2,12 @@
 //! content, comments or fields.
 //!
 //! The settings of layers and fields belong to the whole file. They are carried over, because they decide what a
-//! page shows.
+//! page shows. The new file is encrypted like its source.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_tool_server::Failure;
-use lopdf::{Dictionary, Document, Object, ObjectId, Stream, dictionary};
+use lopdf::{Dictionary, Document, EncryptionState, Object, ObjectId, Stream, dictionary};
 
 use super::layers::Layers;
 use super::node::Node;
@@ -29,6 +29,15 @@ pub(super) struct Assembly {
     form: Option<Dictionary>,
     /// Whether a source has fields that a viewer must not draw anew.
     has_valid_pictures: bool,
+    protection: Option<Protection>,
+}
+
+/// The encryption of a source.
+struct Protection {
+    state: EncryptionState,
+    /// The identifier of the file, on which the key depends.
+    id: Object,
+    has_password: bool,
 }
 
 /// The layers of all sources.
@@ -65,11 +74,26 @@ impl Assembly {
             layers: JoinedLayers::default(),
             form: None,
             has_valid_pictures: false,
+            protection: None,
+        }
+    }
+
+    pub(super) fn without_encryption(self) -> Self {
+        Self { protection: None, ..self }
+    }
+
+    /// Takes the encryption of the first source with a password, or else of the first one that has any.
+    fn protect_like(&mut self, source: &Source) {
+        let Some(state) = source.document.encryption_state.clone() else { return };
+        if self.protection.as_ref().is_none_or(|earlier| source.has_password && !earlier.has_password) {
+            let id = Node::new(&source.document, source.document.trailer.get(b"ID").unwrap_or(&Object::Null));
+            self.protection = Some(Protection { state, id: id.object.clone(), has_password: source.has_password });
         }
     }
 
     /// Adds the pages with these numbers.
     pub(super) fn add(&mut self, source: &Source, numbers: &[u32]) -> Result<(), Failure> {
+        self.protect_like(source);
         let old = numbers.iter().filter_map(|number| source.pages.get(number));
         let pages: Vec<_> = old.map(|old| (*old, self.document.new_object_id())).collect();
         let known = pages.iter().copied().collect();
@@ -120,7 +144,7 @@ impl Assembly {
 
     /// The file and the number of its pages.
     pub(super) fn finish(self) -> Result<(Vec<u8>, usize), Failure> {
-        let Self { mut document, root, pages, layers, form, has_valid_pictures } = self;
+        let Self { mut document, root, pages, layers, form, has_valid_pictures, protection } = self;
         let (count, mut bytes) = (pages.len(), Vec::new());
         document.objects.insert(root, dictionary! {"Type" => "Pages", "Count" => count as i64, "Kids" => pages}.into());
         let mut catalog = dictionary! {"Type" => "Catalog", "Pages" => root};
@@ -135,6 +159,12 @@ impl Assembly {
         }
         let catalog = document.add_object(catalog);
         document.trailer.set("Root", catalog);
+        if let Some(Protection { state, id, .. }) = protection {
+            document.trailer.set("ID", id);
+            document
+                .encrypt(&state)
+                .map_err(|error| Failure::invalid(format!("cannot encrypt the PDF file: {error}")))?;
+        }
         document.save_to(&mut bytes).map_err(|error| Failure::io("write the PDF file", &error))?;
         Ok((bytes, count))
     }

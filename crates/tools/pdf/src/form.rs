@@ -15,8 +15,8 @@ mod writer;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use fleet_tool_server::Failure;
 use fleet_tool_server::files::disk::refuse;
-use fleet_tool_server::{Failure, Warning, WarningKind, with_warnings};
 use lopdf::Permissions;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -51,16 +51,20 @@ pub(super) struct Fill {
 }
 
 pub(super) fn describe(source: &Source) -> Result<Value, Failure> {
-    let (mut values, mut described, mut warnings) = (Map::new(), Vec::new(), Vec::new());
+    let mut values = Map::new();
+    let mut described = Vec::new();
     for field in field::list(source)? {
-        let (name, value) = (&field.name, field.value());
-        if *values.entry(name).or_insert_with(|| value.clone()) != value {
-            let text = format!("several fields are named `{name}` and differ; `values` has the first");
-            warnings.push(WarningKind::Ambiguous.warning(text).at(format!("field {name}")));
+        let value = field.value();
+        let first = values.entry(&field.name).or_insert_with(|| value.clone());
+        if *first != value {
+            return Err(source.refuse(&format!(
+                "several fields are named `{}`, with the values {first} and {value}; read them with `pdf.text`",
+                field.name
+            )));
         }
         described.push(field.describe());
     }
-    Ok(with_warnings(json!({"values": values, "fields": described}), warnings))
+    Ok(json!({"values": values, "fields": described}))
 }
 
 pub(super) fn fill(Fill { path, values, to, flatten, font, password }: Fill) -> Result<Value, Failure> {
@@ -68,16 +72,14 @@ pub(super) fn fill(Fill { path, values, to, flatten, font, password }: Fill) -> 
     if flatten && path.canonicalize().is_ok_and(|path| to.canonicalize().is_ok_and(|to| to == path)) {
         return Err(refuse("fill", &path, "flattening would destroy the form; set `to` to another file"));
     }
-    let (file, warnings) = with_source(path.clone(), password, move |source| {
+    let file = with_source(path.clone(), password, move |source| {
         let fields = field::list(source)?;
         let typefaces = Typefaces::new(font.as_deref())?;
         let bytes =
             write(source, &fields, &values, typefaces, flatten).map_err(|reason| refuse("fill", &path, reason))?;
-        let mut warnings = warnings(source, &fields, &values);
-        warnings.extend(flatten.then(|| flatten::screen_warning(source)).flatten());
-        Ok(((bytes, source.pages.len()), warnings))
+        Ok((bytes, source.pages.len()))
     })?;
-    Ok(with_warnings(save(&to, file)?, warnings))
+    save(&to, file)
 }
 
 fn write(
@@ -92,11 +94,13 @@ fn write(
         let names: Vec<_> = fields.iter().map(|field| format!("`{}`", field.name)).collect();
         return Err(format!("it has no field `{unknown}`; `pdf.fields` lists them: {:.500}", names.join(", ")));
     }
+    check_calculated(fields, values)?;
     let (mut writer, layers) = (Writer::new(source, typefaces), Layers::new(Node::catalog(&source.document)));
     for field in fields {
         let written = match values.get(&field.name) {
-            Some(value) if flatten && !value.is_null() && !field.is_shown(&layers) => {
-                Err("is hidden, so flattening would drop its value; omit it or `flatten`".to_owned())
+            Some(value) if flatten && !value.is_null() && !field.is_printed(&layers) => {
+                Err("is hidden or only for the screen, so flattening would drop its value; omit it or `flatten`"
+                    .to_owned())
             }
             Some(value) => Entry::check(field, value).and_then(|entry| writer.set(field, &entry)),
             None => writer.refresh(field),
@@ -117,29 +121,15 @@ fn check_protection(source: &Source, fields: &[Field<'_>]) -> Result<(), String>
     Ok(())
 }
 
-fn warnings(source: &Source, fields: &[Field<'_>], values: &BTreeMap<String, Value>) -> Vec<Warning> {
-    let catalog = Node::catalog(&source.document);
-    let has_script = |field: &Field<'_>| {
-        let actions = field.node.inherited("AA");
-        let is_redrawn = field.needs_picture(catalog.get("AcroForm")) && !field.texts().is_empty();
-        actions.get("C").exists()
-            || is_redrawn && actions.get("F").exists()
-            || values.contains_key(&field.name) && ["F", "V"].iter().any(|key| actions.get(key).exists())
-    };
-    let warnings = [
-        (fields.iter().any(has_script), "the form's scripts were not run; give totals and formatted values yourself"),
-        (
-            catalog.get("AcroForm").get("XFA").exists(),
-            "the XFA copy of the form was removed, because it has the old values",
-        ),
-        (
-            catalog.get("Perms").exists(),
-            "the extended rights for Adobe Reader were removed, because a change voids them",
-        ),
-    ];
-    warnings
-        .into_iter()
-        .filter(|(applies, _)| *applies)
-        .map(|(_, text)| WarningKind::Incomplete.warning(text))
-        .collect()
+/// The scripts of a form do not run, so a field that they calculate would keep its old value.
+fn check_calculated(fields: &[Field<'_>], values: &BTreeMap<String, Value>) -> Result<(), String> {
+    let outdated = fields.iter().filter(|field| field.is_calculated() && !values.contains_key(&field.name));
+    let names: Vec<String> = outdated.map(|field| format!("`{}`", field.name)).collect();
+    if names.is_empty() || values.is_empty() {
+        return Ok(());
+    }
+    Err(format!(
+        "its scripts do not run here; add the fields that they calculate to `values`: {:.500}",
+        names.join(", ")
+    ))
 }

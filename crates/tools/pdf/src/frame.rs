@@ -10,7 +10,7 @@ use super::source::Source;
 use super::text::Matrix;
 
 /// Viewers assume US Letter for a page without a size.
-const DEFAULT_PAGE: [f64; 4] = [0.0, 0.0, 612.0, 792.0];
+pub(super) const DEFAULT_PAGE: [f64; 4] = [0.0, 0.0, 612.0, 792.0];
 /// The parts of a font's size above and below the baseline.
 const ASCENT_EM: f64 = 0.8;
 const DESCENT_EM: f64 = 0.2;
@@ -29,17 +29,35 @@ pub struct Area {
     height: f64,
 }
 
+/// Why an [`Area`] can hold no word.
+#[derive(Debug, thiserror::Error)]
+pub enum AreaError {
+    /// It is at most one unit wide or high.
+    #[error("`area` needs a `width` and a `height` above 1; they are not shares of the page")]
+    TooSmall,
+    /// It has nothing in common with a page.
+    #[error(
+        "`area` lies outside page {page}, which is {width:.0} wide and {height:.0} high; correct it, or omit \
+         the page in `pages`"
+    )]
+    OutsidePage {
+        /// The number of the page.
+        page: u32,
+        /// The width of the page.
+        width: f64,
+        /// The height of the page.
+        height: f64,
+    },
+}
+
 impl Area {
     /// Refuses an area that cannot hold a word of a page of this size, because its text would look like an empty one.
-    pub fn check(self, page: u32, width: f64, height: f64) -> Result<(), String> {
+    pub fn check(self, page: u32, width: f64, height: f64) -> Result<(), AreaError> {
         if self.width.min(self.height) <= 1.0 {
-            return Err("`area` needs a `width` and a `height` above 1; they are not shares of the page".into());
+            return Err(AreaError::TooSmall);
         }
         if self.left >= width || self.top >= height || self.left + self.width <= 0.0 || self.top + self.height <= 0.0 {
-            return Err(format!(
-                "`area` lies outside page {page}, which is {width:.0} wide and {height:.0} high; correct it, or omit \
-                 the page in `pages`"
-            ));
+            return Err(AreaError::OutsidePage { page, width, height });
         }
         Ok(())
     }
@@ -116,6 +134,13 @@ impl Frame {
             _ => (across, down, [1.0, 0.0, 0.0, -1.0, -left, top]),
         };
         Self { width, height, to_view: Matrix(to_view) }
+    }
+
+    /// `glyph` on the displayed page, with the top left corner as the origin.
+    pub(super) fn upright(&self, glyph: Glyph) -> Glyph {
+        let (x, y) = self.to_view.point(glyph.x, glyph.y);
+        let (right, down) = self.to_view.vector(glyph.angle.cos(), glyph.angle.sin());
+        Glyph { x, y: -y, angle: f64::atan2(-down, right), ..glyph }
     }
 
     pub(super) fn bounds(&self, glyph: &Glyph) -> Bounds {

@@ -23,7 +23,7 @@ mod words;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::f64::consts::FRAC_PI_2;
-use std::rc::Rc;
+use std::sync::Arc;
 
 /// Baselines that differ by at most this many degrees have the same direction. Lines of a scan are slightly skewed.
 const SKEW_DEGREES_MAX: i32 = 4;
@@ -34,7 +34,7 @@ const TILT_MIN: f64 = 0.0005;
 #[derive(Clone, Debug)]
 pub struct Glyph {
     /// What it says.
-    pub text: Rc<str>,
+    pub text: Arc<str>,
     /// The start of the baseline. `y` grows upwards.
     pub x: f64,
     /// See `x`.
@@ -47,16 +47,6 @@ pub struct Glyph {
     pub size: f64,
     /// Whether the file asks for space between the letters.
     pub is_letter_spaced: bool,
-    /// Another text that the file states for it and its neighbors.
-    pub replacement: Option<TextSummary>,
-}
-
-/// What the checks for hidden text need to know about a text of any length.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct TextSummary {
-    pub(super) hash: u64,
-    pub(super) first: char,
-    pub(super) last: char,
 }
 
 impl Glyph {
@@ -72,6 +62,11 @@ impl Glyph {
 
     pub(super) fn is_digit(&self) -> bool {
         self.text.starts_with(char::is_numeric)
+    }
+
+    /// Whether the file does not tell one of its characters.
+    pub(super) fn is_unknown(&self) -> bool {
+        self.text.contains(char::REPLACEMENT_CHARACTER)
     }
 
     pub(super) fn is_space(&self) -> bool {

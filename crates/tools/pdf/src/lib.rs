@@ -7,6 +7,7 @@ mod layers;
 mod layout;
 mod node;
 mod reading;
+mod recognition;
 mod resources;
 mod selection;
 mod source;
@@ -23,11 +24,11 @@ use fleet_tool_server::files::disk::{self, refuse};
 use fleet_tool_server::files::{bounded, stateless};
 use fleet_tool_server::{Failure, Server, Toolset};
 use fleet_tool_support::isolate::{DOCUMENT_TIME_MAX, isolate};
-use frame::Frame;
-pub use frame::{Area, Bounds};
-pub use layout::{Glyph, TextSummary, median, text_of_words};
+pub use frame::{Area, AreaError, Bounds};
+pub use layout::{Glyph, median, text_of_words};
+pub use recognition::{CONFIDENCE_DEFAULT, Excerpt, ExcerptPage, PlacedWord, Recognizer};
 use schemars::JsonSchema;
-pub use selection::Selection;
+pub use selection::{Selection, SelectionError};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use source::Source;
@@ -56,7 +57,7 @@ struct Pages {
     pages: Selection,
     /// The new file.
     to: PathBuf,
-    /// The password that opens the file. The new file has none.
+    /// The password that opens the file. The new file has the same.
     password: Option<String>,
 }
 
@@ -69,7 +70,7 @@ struct Split {
     to: PathBuf,
     /// The number of pages in each part. Default: 1.
     every: Option<std::num::NonZeroUsize>,
-    /// The password that opens the file. The parts have none.
+    /// The password that opens the file. The parts have the same.
     password: Option<String>,
 }
 
@@ -80,23 +81,26 @@ struct Merge {
     from: Vec<PathBuf>,
     /// The new file.
     to: PathBuf,
-    /// The password that opens the encrypted files. The new file has none.
+    /// The password that opens the encrypted files. The new file has the same.
     password: Option<String>,
 }
 
-/// Starts a session. It opens nothing before the first call.
-pub fn server() -> Box<dyn Server> {
+/// Starts a session. It opens nothing before the first call. `recognizer` reads scanned pages.
+pub fn server(recognizer: Recognizer) -> Box<dyn Server> {
     let tools = Toolset::new(())
         .tool("info", "Returns `pageCount`, `title`, `author` and other properties.", stateless(info))
-        .tool("text", "Returns the whole `text`, and `pages` with the text of each.", stateless(reading::text))
-        .tool("words", "Returns the `words` with their positions on the page.", stateless(reading::words))
+        .tool("text", "Returns the whole `text`, and `pages` with the text of each.", move |(), arguments, _| {
+            reading::text(arguments, recognizer)
+        })
+        .tool("words", "Returns the `words` with their positions on the page.", move |(), arguments, _| {
+            reading::words(arguments, recognizer)
+        })
         .tool("tables", "Returns the `tables`, each with `columns` and `rows`.", stateless(reading::tables))
         .tool("fields", "Returns the `values` of a form, and its `fields` with their types.", stateless(fields))
         .tool("fill", "Fills in a form and saves it as a new file. Returns `path`.", stateless(form::fill))
         .tool("pages", "Copies pages to a new file. Returns `path` and `pageCount`.", stateless(pages))
         .tool("split", "Splits a file into parts. Returns `files` and `count`.", stateless(split))
-        .tool("merge", "Joins files. Returns `path` and `pageCount`.", stateless(merge))
-        .selectors(&["text", "words", "tables"], &["pages", "area"]);
+        .tool("merge", "Joins files. Returns `path` and `pageCount`.", stateless(merge));
     Box::new(tools)
 }
 
@@ -106,31 +110,6 @@ fn info(Info { path, password }: Info) -> Result<Value, Failure> {
 
 fn fields(Info { path, password }: Info) -> Result<Value, Failure> {
     with_source(path, password, |source| bounded(form::describe(source)?, "the form has too many fields"))
-}
-
-/// Pages of a file, for a program that draws them.
-pub struct Excerpt {
-    /// A file with only these pages. It is not encrypted, so that no command line shows the password.
-    pub bytes: Vec<u8>,
-    /// For each page, its number in the original file, and its longer side in points.
-    pub pages: Vec<(u32, f64)>,
-    /// Of the original file.
-    pub page_count: usize,
-}
-
-/// The selected `pages` of the file at `path`, or all.
-pub fn excerpt(path: PathBuf, password: Option<String>, pages: Option<Selection>) -> Result<Excerpt, Failure> {
-    with_source(path, password, move |source| {
-        source.refuse_dynamic_form()?;
-        let (numbers, mut assembly) = (source.select(pages.as_ref())?, Assembly::new());
-        assembly.add(source, &numbers)?;
-        let with_side = |number| {
-            let Frame { width, height, .. } = Frame::of(source, number);
-            (number, width.max(height))
-        };
-        let pages = numbers.into_iter().map(with_side).collect();
-        Ok(Excerpt { bytes: assembly.finish()?.0, pages, page_count: source.pages.len() })
-    })
 }
 
 fn pages(Pages { path, pages, to, password }: Pages) -> Result<Value, Failure> {

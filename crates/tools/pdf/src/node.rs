@@ -3,7 +3,7 @@
 use encoding_rs::Encoding;
 use lopdf::{Document, Object, ObjectId, Stream};
 
-use super::stream::{self, Data};
+use super::stream;
 use super::unreadable::Unreadable;
 
 /// The deepest nesting of pages, fields or forms. The limit ends a cycle in a damaged file.
@@ -122,14 +122,8 @@ impl<'a> Node<'a> {
         Some(text.trim_end_matches('\0').to_owned())
     }
 
-    /// The whole content of a stream, unless its checksum is wrong.
+    /// The whole content of a stream.
     pub(super) fn data(self) -> Result<Vec<u8>, Unreadable> {
-        let Data { bytes, has_wrong_checksum } = self.unverified_data()?;
-        if has_wrong_checksum { Err(stream::UNDECODABLE) } else { Ok(bytes) }
-    }
-
-    /// The whole content of a stream. The caller reports a wrong checksum.
-    pub(super) fn unverified_data(self) -> Result<Data, Unreadable> {
         stream::decode(self)
     }
 }

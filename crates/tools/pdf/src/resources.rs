@@ -40,7 +40,7 @@ fn names(content: &[u8]) -> impl Iterator<Item = Vec<u8>> {
 fn names_in(holder: Node<'_>) -> Result<Vec<Vec<u8>>, Unreadable> {
     let mut found = Vec::new();
     for stream in streams(holder) {
-        found.extend(names(&stream.unverified_data()?.bytes));
+        found.extend(names(&stream.data()?));
     }
     Ok(found)
 }

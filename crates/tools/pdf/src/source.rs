@@ -16,7 +16,9 @@ const FILE_BYTES_MAX: usize = 256 << 20;
 const PROPERTIES: [&str; 6] = ["Title", "Author", "Subject", "Keywords", "Creator", "Producer"];
 
 pub(super) struct Source {
-    path: PathBuf,
+    pub(super) path: PathBuf,
+    /// Whether it opens only with a password.
+    pub(super) has_password: bool,
     pub(super) document: Document,
     /// By number, from 1. It is not empty.
     pub(super) pages: BTreeMap<u32, ObjectId>,
@@ -36,7 +38,8 @@ impl Source {
         }
         let damaged = |error| refuse(&format!("it is damaged or incomplete ({error})"));
         let mut document = Document::load_mem(&bytes).map_err(damaged)?;
-        if document.is_encrypted() {
+        let has_password = document.is_encrypted();
+        if has_password {
             let password = password.ok_or_else(|| denied("it is encrypted; set `password`"))?;
             // The library also accepts the password for permissions, but then decrypts with a wrong key.
             if document.authenticate_user_password(&password).is_err() {
@@ -52,7 +55,7 @@ impl Source {
         if pages.is_empty() || (pages.len() as i64) < stated {
             return Err(refuse("it is damaged or incomplete (pages are missing)"));
         }
-        Ok(Self { path, document, pages, annotation_pages: OnceLock::new() })
+        Ok(Self { path, has_password, document, pages, annotation_pages: OnceLock::new() })
     }
 
     /// The pages that have `object` as an annotation, or as a field above one. `None` if it is neither.
@@ -89,7 +92,9 @@ impl Source {
     /// The numbers of the selected pages, or of all.
     pub(super) fn select(&self, selection: Option<&Selection>) -> Result<Vec<u32>, Failure> {
         match selection {
-            Some(selection) => selection.numbers(self.pages.len() as u32).map_err(|reason| self.refuse(&reason)),
+            Some(selection) => {
+                selection.numbers(self.pages.len() as u32).map_err(|reason| self.refuse(&reason.to_string()))
+            }
             None => Ok(self.pages.keys().copied().collect()),
         }
     }

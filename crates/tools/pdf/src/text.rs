@@ -1,28 +1,25 @@
 //! Reads the text of pages.
 //!
 //! `lopdf` parses the file. [`content`] follows the operators of a page and places its glyphs, [`font`] finds their
-//! characters, and [`annotations`] adds the values of form fields. [`layout`] then orders the glyphs.
+//! characters, and [`annotations`] adds the values of form fields. [`visibility`] drops the glyphs that the page hides.
 //!
 //! Viewers skip what they cannot read. This module reports it, because a missing line can change an amount.
 
 mod annotations;
-mod backdrops;
 mod content;
-mod covers;
 mod font;
-mod markup;
 mod matrix;
-mod meaning;
+mod paint;
 mod paths;
+mod rectangle;
 mod replacements;
-mod scribbles;
-mod shapes;
+mod scan;
 mod state;
-
-use std::collections::BTreeSet;
+mod visibility;
 
 use lopdf::{Document, ObjectId};
 
+use super::frame::DEFAULT_PAGE;
 use super::layout::Glyph;
 use super::node::Node;
 use super::unreadable::Unreadable;
@@ -32,16 +29,32 @@ use font::Fonts;
 pub(super) use font::Standard;
 pub(super) use matrix::Matrix;
 pub(super) use paths::Stroke;
+use visibility::{Image, Ink};
 
 /// Stands for a glyph whose character the file does not tell.
 pub(super) const UNKNOWN: &str = "\u{fffd}";
+
+/// Whether a word of `text` has an unknown character. One that stands alone is a bullet or an icon.
+pub(super) fn has_unknown_letter(text: &str) -> bool {
+    text.split_whitespace().any(|word| word.contains(UNKNOWN) && word != UNKNOWN)
+}
 
 pub(super) struct Page {
     /// In the order of drawing.
     pub(super) glyphs: Vec<Glyph>,
     pub(super) strokes: Vec<Stroke>,
-    /// The reasons for which the text may be wrong.
-    pub(super) doubts: BTreeSet<&'static str>,
+    /// Whether only text recognition can read most of it.
+    pub(super) is_scan: bool,
+    pub(super) has_image_without_text: bool,
+}
+
+impl Page {
+    /// A few characters for private use are icons. A page full of them has an encoding of its own.
+    pub(super) fn is_illegible(&self) -> bool {
+        let is_private = |character| ('\u{e000}'..='\u{f8ff}').contains(&character);
+        let unknown = self.glyphs.iter().filter(|glyph| *glyph.text == *UNKNOWN || glyph.text.starts_with(is_private));
+        2 * unknown.count() > self.glyphs.iter().filter(|glyph| !glyph.is_space()).count()
+    }
 }
 
 pub(super) struct Reader<'a> {
@@ -58,53 +71,17 @@ impl<'a> Reader<'a> {
         let (page, catalog) = (Node::with_id(self.document, page), Node::catalog(self.document));
         let mut canvas = Canvas::new(&mut self.fonts, catalog);
         canvas.draw_page(page)?;
-        let bounds = ["CropBox", "MediaBox"].iter().find_map(|key| page.inherited(key).rectangle());
-        if canvas.has_text_below_image(bounds.unwrap_or(covers::EVERYWHERE)) {
-            canvas.doubts.insert("an image hides some of it from a person");
-        } else if canvas.may_have_covered_text() {
-            canvas.doubts.insert("an image or a shape lies over some of it, so a person may not see it");
-        }
-        let about_printed_lines = canvas.take_doubt_about_lines();
-        let unseen = canvas.take_unseen();
         // The borders of fields are not lines of a table.
         let strokes = std::mem::take(&mut canvas.paths.strokes);
-
-        canvas.possible_covers.clear();
         annotations::draw(&mut canvas, page, catalog)?;
-        let about_drawn_lines = canvas.take_doubt_about_lines();
-        canvas.doubts.extend(about_printed_lines.or(about_drawn_lines));
-        if !covers::hiding_text(&canvas.covers, &canvas.glyphs, &[]).is_empty() {
-            canvas.doubts.insert("a filled shape hides some of it from a person");
-        }
-        if canvas.may_have_covered_text() {
-            canvas.doubts.insert("a stamp or a marking lies over some of it, so a person may not see it");
-        }
 
+        let bounds = ["CropBox", "MediaBox"].iter().find_map(|key| page.inherited(key).rectangle());
         let mut glyphs = canvas.read_from(0);
-        let Canvas { glyphs: mut drawn, mut doubts, concealed, white, .. } = canvas;
-        if !covers::are_fillers(&white, &drawn) {
-            doubts.insert("some of it is white on white");
-        }
-        if let Some([left, bottom, right, top]) = bounds {
-            let is_on_page = |Glyph { x, y, size, .. }: &Glyph| {
-                (left - size..right + size).contains(x) && (bottom - size..top + size).contains(y)
-            };
-            glyphs.retain(is_on_page);
-            drawn.retain(is_on_page);
-        }
-        if covers::include_unseen(&drawn, &unseen) {
-            doubts.insert("some of it is transparent or clipped, so a person may not see it");
-        }
-        if covers::include_unseen(&drawn, &concealed) {
-            doubts.insert("some of it has the color of its background, so a person cannot see it");
-        }
-        if is_illegible(&glyphs) { Err(Unreadable::Illegible) } else { Ok(Page { glyphs, strokes, doubts }) }
-    }
-}
+        glyphs.retain(|glyph| bounds.is_none_or(|bounds| !Ink::is_outside(glyph, bounds)));
 
-/// A few characters for private use are icons. A page full of them has an encoding of its own.
-fn is_illegible(glyphs: &[Glyph]) -> bool {
-    let is_unknown =
-        |glyph: &&Glyph| *glyph.text == *UNKNOWN || glyph.text.starts_with(|c| ('\u{e000}'..='\u{f8ff}').contains(&c));
-    2 * glyphs.iter().filter(is_unknown).count() > glyphs.iter().filter(|glyph| !glyph.is_space()).count()
+        let is_bare = |image: &Image| glyphs.iter().all(|glyph| Ink::is_outside(glyph, image.place));
+        let has_image_without_text = canvas.painting.images.iter().any(is_bare);
+        let is_scan = scan::is_scan(self.document, &canvas.painting, &glyphs, bounds.unwrap_or(DEFAULT_PAGE));
+        Ok(Page { glyphs, strokes, is_scan, has_image_without_text })
+    }
 }

@@ -6,8 +6,6 @@ use std::fmt;
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Unreadable {
     Damaged(&'static str),
-    /// The characters of most glyphs are unknown.
-    Illegible,
     TooComplex,
 }
 
@@ -15,9 +13,6 @@ impl fmt::Display for Unreadable {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Damaged(cause) => write!(formatter, "is damaged ({cause})"),
-            Self::Illegible => formatter.write_str(
-                "has fonts that do not name their characters, and needs text recognition (OCR) with `ocr.text`",
-            ),
             Self::TooComplex => formatter.write_str("has too much content"),
         }
     }

@@ -7,7 +7,7 @@ use super::node::Node;
 
 /// Flags of annotations.
 const HIDDEN: u32 = 2;
-pub(super) const PRINTED: u32 = 3;
+const PRINTED: u32 = 3;
 const NOT_ON_SCREEN: u32 = 6;
 /// Flags of fields.
 pub(super) const READ_ONLY: u32 = 1;
@@ -55,6 +55,10 @@ pub(super) fn is_push_button(widget: Node<'_>) -> bool {
 pub(super) fn is_shown(annotation: Node<'_>, layers: &Layers) -> bool {
     let flags = annotation.get("F");
     !(flags.has_flag(HIDDEN) || flags.has_flag(NOT_ON_SCREEN) || layers.hides(annotation.get("OC")))
+}
+
+pub(super) fn is_printed(annotation: Node<'_>, layers: &Layers) -> bool {
+    is_shown(annotation, layers) && annotation.get("F").has_flag(PRINTED)
 }
 
 /// The buttons of a group share one value, which is the name of a picture of the chosen button.

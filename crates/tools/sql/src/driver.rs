@@ -28,6 +28,11 @@ pub(super) trait Driver: Send {
     fn begin(&self) -> &'static str {
         "BEGIN"
     }
+
+    /// Whether the database would commit an open transaction before it runs the statement.
+    fn commits_before(&self, _statement: &Statement<'_>) -> bool {
+        false
+    }
 }
 
 pub(super) struct Statement<'a> {
@@ -35,6 +40,8 @@ pub(super) struct Statement<'a> {
     pub(super) sets: &'a [Vec<Value>],
     /// The first word, in upper case.
     pub(super) verb: String,
+    /// The text after the first word.
+    pub(super) rest: &'a str,
 }
 
 #[derive(Default)]
@@ -48,7 +55,9 @@ impl<'a> Statement<'a> {
     pub(super) fn new(sql: &'a str, sets: &'a [Vec<Value>]) -> Result<Self, Failure> {
         let sql = sql.trim_start_matches('\u{feff}');
         let mut rest = sql.trim_start();
-        while let Some((_, end)) = [("--", "\n"), ("/*", "*/")].into_iter().find(|(start, _)| rest.starts_with(start)) {
+        while let Some((_, end)) =
+            [("--", "\n"), ("#", "\n"), ("/*", "*/")].into_iter().find(|(start, _)| rest.starts_with(start))
+        {
             rest = rest.split_once(end).map_or("", |(_, after)| after).trim_start();
         }
         let verb = rest.chars().take_while(char::is_ascii_alphabetic).collect::<String>().to_uppercase();
@@ -58,7 +67,7 @@ impl<'a> Statement<'a> {
         if ["BEGIN", "START", "COMMIT", "END", "ROLLBACK", "ABORT", "SAVEPOINT", "RELEASE"].contains(&verb.as_str()) {
             return Err(Failure::invalid(format!("cannot run {verb}; use the tools `begin`, `commit` and `rollback`")));
         }
-        Ok(Self { sql, sets, verb })
+        Ok(Self { sql, sets, rest: &rest[verb.len()..], verb })
     }
 
     /// Whether it may change data and also return rows, as with `RETURNING`.

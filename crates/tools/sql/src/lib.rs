@@ -97,7 +97,8 @@ pub fn server() -> Box<dyn Server> {
         .tool("execute", "Runs a statement that changes data. Returns `affected` and `lastInsertId`.", execute)
         .tool("begin", "Begins a transaction. Later calls with the same `url` belong to it.", begin)
         .tool("commit", "Commits the transaction.", commit)
-        .tool("rollback", "Undoes the transaction, if there is one. Returns `rolledBack`.", rollback);
+        .tool("rollback", "Undoes the transaction, if there is one. Returns `rolledBack`.", rollback)
+        .nullable(&["query", "execute"], &["parameters"]);
     Box::new(tools)
 }
 

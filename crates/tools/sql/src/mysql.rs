@@ -20,6 +20,25 @@ const BINARY: u16 = 63;
 /// does quote the expected name.
 const ANY_NAME: &str = "NotValidForName";
 
+/// The first words of statements that always commit an open transaction.
+const COMMITTING: [&str; 15] = [
+    "ALTER",
+    "ANALYZE",
+    "CACHE",
+    "CHECK",
+    "FLUSH",
+    "GRANT",
+    "INSTALL",
+    "LOCK",
+    "OPTIMIZE",
+    "RENAME",
+    "REPAIR",
+    "RESET",
+    "REVOKE",
+    "TRUNCATE",
+    "UNINSTALL",
+];
+
 struct Mysql {
     connection: Conn,
     server: Server,
@@ -120,6 +139,16 @@ impl Driver for Mysql {
             }
             Ok(changes)
         })
+    }
+
+    fn commits_before(&self, statement: &Statement<'_>) -> bool {
+        let mut words = statement.rest.split_whitespace().map(str::to_uppercase);
+        let next = words.find(|word| word != "OR" && word != "REPLACE").unwrap_or_default();
+        match statement.verb.as_str() {
+            "CREATE" | "DROP" => next != "TEMPORARY",
+            "SET" => next.starts_with("PASSWORD"),
+            verb => COMMITTING.contains(&verb),
+        }
     }
 
     fn control(&mut self, sql: &str, deadline: Deadline) -> Result<(), Failure> {

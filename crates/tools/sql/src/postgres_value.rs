@@ -4,6 +4,7 @@
 
 use std::error::Error;
 
+use data_encoding::HEXLOWER;
 use fleet_tool_server::Failure;
 use fleet_tool_server::files::table::cell_text;
 use jiff::SignedDuration;
@@ -40,7 +41,7 @@ impl Parameter {
             }
             _ if *kind == Type::BYTEA => {
                 let bytes = value::to_bytes(value)?.unwrap_or_else(|| cell_text(value).into_bytes());
-                Some(format!("\\x{}", bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>()))
+                Some(format!("\\x{}", HEXLOWER.encode(&bytes)))
             }
             // Arithmetic in a workflow may give 2.0, which an integer column rejects.
             (Value::Number(number), _) if number.is_f64() => number.as_f64().map(|float| float.to_string()),

@@ -198,6 +198,13 @@ impl Transaction {
         rows: Option<&mut Rows>,
         deadline: Deadline,
     ) -> Result<Changes, Failure> {
+        if self.connection.as_ref().is_some_and(|connection| connection.driver.commits_before(statement)) {
+            let verb = &statement.verb;
+            return Err(Failure::invalid(format!(
+                "{verb} would commit the transaction; run it before `begin` or after `commit`"
+            )));
+        }
+
         let lost = |cause: &str| Failure::new(FailureKind::Lost, format!("{cause}; {LOST}"));
         let mut connection = self.connection.take().ok_or_else(|| Failure::new(FailureKind::Lost, LOST))?;
         let driver = &mut connection.driver;

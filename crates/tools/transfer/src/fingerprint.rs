@@ -4,6 +4,7 @@ use std::io::Read;
 use std::path::Path;
 
 use aws_lc_rs::digest::{Context, SHA256};
+use data_encoding::HEXLOWER;
 use fleet_tool_server::Failure;
 use fleet_tool_server::files::disk::cannot;
 
@@ -42,7 +43,7 @@ impl Fingerprint {
 
     /// The first 128 bits of the hash, in hexadecimal digits.
     pub(super) fn digits(&self) -> String {
-        self.hash.clone().finish().as_ref().iter().take(16).map(|byte| format!("{byte:02x}")).collect()
+        HEXLOWER.encode(&self.hash.clone().finish().as_ref()[..16])
     }
 }
 

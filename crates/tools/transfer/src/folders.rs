@@ -1,6 +1,6 @@
 //! The tools `move`, `delete` and `makeFolder`.
 
-use fleet_tool_server::{Failure, FailureKind, with_warnings};
+use fleet_tool_server::{Failure, FailureKind};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -73,7 +73,8 @@ impl Task for Delete {
         match remote.entry(&path).await? {
             // After a denial, the file may be hidden, or a link to nothing.
             None if failure.kind != FailureKind::Denied => {
-                return result(false).map(|result| with_warnings(result, remote.doubt_about_absence()));
+                remote.confirm_absence(&path)?;
+                return result(false);
             }
             Some(entry) if entry.is_folder() => {}
             _ => return Err(failure),

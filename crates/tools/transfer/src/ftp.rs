@@ -9,7 +9,7 @@ mod listing;
 use std::path::PathBuf;
 
 use control::{Control, IMPLICIT};
-use fleet_tool_server::{Failure, FailureKind, Warning, WarningKind};
+use fleet_tool_server::{Failure, FailureKind};
 use fleet_tool_support::endpoint::{Endpoint, Login};
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -160,9 +160,10 @@ impl Remote for Session<'_> {
         }
     }
 
-    fn doubt_about_absence(&self) -> Option<Warning> {
-        let doubt = "the path may exist: the server gives no reason for refusing it, and does not list its folder";
-        self.is_absence_unsure.then(|| WarningKind::Unconfirmed.warning(doubt))
+    fn confirm_absence(&self, path: &RemotePath) -> Result<(), Failure> {
+        let reason =
+            "it may exist, because the server gives no reason for refusing it; ask for the right to list its folder";
+        if self.is_absence_unsure { Err(refuse("find", path, reason)) } else { Ok(()) }
     }
 
     async fn list(&mut self, folder: &RemotePath) -> Result<Vec<(String, Entry)>, Failure> {

@@ -73,8 +73,7 @@ fn server<C: Connection>() -> Box<dyn Server> {
             "makeFolder",
             "Creates a folder. Returns `path` and `created`.",
             stateless(call::<C, folders::MakeFolder>),
-        )
-        .selectors(&["list"], &["path", "pattern", "only"]);
+        );
     Box::new(tools)
 }
 

@@ -1,8 +1,8 @@
 //! The tools `list` and `info`. Their results have the shape of those of the server `files`.
 
+use fleet_tool_server::Failure;
 use fleet_tool_server::files::bounded;
 use fleet_tool_server::files::matcher;
-use fleet_tool_server::{Failure, with_warnings};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -49,7 +49,8 @@ impl Task for Info {
     async fn run(self, remote: &mut impl Remote) -> Result<Value, Failure> {
         let path = RemotePath::new(&self.path)?;
         let Some(entry) = remote.entry(&path).await? else {
-            return Ok(with_warnings(json!({"path": path.as_str(), "exists": false}), remote.doubt_about_absence()));
+            remote.confirm_absence(&path)?;
+            return Ok(json!({"path": path.as_str(), "exists": false}));
         };
         let mut result = describe(remote, &path, entry).await?;
         result["exists"] = true.into();

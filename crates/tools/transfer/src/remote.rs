@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use fleet_tool_server::{Failure, FailureKind, Warning};
+use fleet_tool_server::{Failure, FailureKind};
 use jiff::Timestamp;
 
 use super::path::RemotePath;
@@ -38,9 +38,9 @@ pub(super) trait Remote {
     /// Follows links. `None` means that the path does not exist, not that it is forbidden.
     async fn entry(&mut self, path: &RemotePath) -> Result<Option<Entry>, Failure>;
 
-    /// The doubt about the latest `None` of [`Self::entry`], if the server may only have hidden the path.
-    fn doubt_about_absence(&self) -> Option<Warning> {
-        None
+    /// Fails if the latest `None` of [`Self::entry`] was for a `path` that the server may only have hidden.
+    fn confirm_absence(&self, _path: &RemotePath) -> Result<(), Failure> {
+        Ok(())
     }
 
     /// The names and entries in a folder, possibly with `.` and `..`. It does not follow links.

@@ -34,8 +34,7 @@ pub fn server() -> Box<dyn Server> {
             "set",
             "Changes values at XPaths. Returns `count`, and `path` and `size` or `content`.",
             stateless(set::set),
-        )
-        .selectors(&["set"], &["to"]);
+        );
     Box::new(tools)
 }
 

@@ -1,6 +1,6 @@
 //! The meaning of prefixes in a call: those of the argument `namespaces` first, then those of the document.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use roxmltree::{Document, NS_XML_URI, Node};
 
@@ -12,6 +12,8 @@ pub(super) struct Prefixes<'a> {
     declared: BTreeMap<&'a str, BTreeSet<&'a str>>,
     /// For each local name of an element, its shortest spelling in the document.
     spellings: HashMap<&'a str, &'a str>,
+    /// The local names of all attributes.
+    attributes: HashSet<&'a str>,
 }
 
 impl<'a> Prefixes<'a> {
@@ -21,19 +23,21 @@ impl<'a> Prefixes<'a> {
         }
         let mut declared = BTreeMap::from([("xml", BTreeSet::from([NS_XML_URI]))]);
         let mut spellings = HashMap::new();
+        let mut attributes = HashSet::new();
         for element in document.descendants().filter(Node::is_element) {
             for (prefix, uri) in declarations(element) {
                 if let Some(prefix) = prefix {
                     declared.entry(prefix).or_default().insert(uri);
                 }
             }
+            attributes.extend(element.attributes().map(|attribute| attribute.name()));
             let name = element_name(element);
             let shortest = spellings.entry(element.tag_name().name()).or_insert(name);
             if name.len() < shortest.len() {
                 *shortest = name;
             }
         }
-        Ok(Self { given, declared, spellings })
+        Ok(Self { given, declared, spellings, attributes })
     }
 
     /// The namespace of a prefix in an XPath.
@@ -59,6 +63,24 @@ impl<'a> Prefixes<'a> {
                 "the document has `{name}` only with a prefix; write `{spelling}` or `*[local-name() = '{name}']`"
             )),
             _ => Ok(()),
+        }
+    }
+
+    /// Refuses the local name of an element or an attribute that would find nothing only because of its letter case.
+    pub(super) fn check_case(&self, name: &str, is_attribute: bool) -> Result<(), String> {
+        let known: Vec<&str> = if is_attribute {
+            self.attributes.iter().copied().collect()
+        } else {
+            self.spellings.keys().copied().collect()
+        };
+        if known.contains(&name) {
+            return Ok(());
+        }
+
+        let lowercase = name.to_lowercase();
+        match known.into_iter().filter(|other| other.to_lowercase() == lowercase).min() {
+            Some(near) => Err(format!("the document has no `{name}`, and letter case matters; write `{near}`")),
+            None => Ok(()),
         }
     }
 

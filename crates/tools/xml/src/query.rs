@@ -1,6 +1,6 @@
 //! The tool `query`: the results of an XPath as values, or as rows with a further XPath for each field.
 
-use fleet_tool_server::{Failure, WarningKind, with_warnings};
+use fleet_tool_server::Failure;
 use fleet_tool_support::joined::Joined;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -13,7 +13,6 @@ use super::xpath::{Item, Outcome, XPath};
 use super::{EXACT_MAX, bounded, check_size};
 
 const ADVICE: &str = "select less, for example with `[position() <= 1000]`";
-const SEVERAL: &str = "there are several matches, so `value` is null; if you read `values`, set `single: false`";
 
 #[derive(Clone, Copy, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -35,7 +34,7 @@ pub(super) struct Query {
     /// Whether to return the text of a match or its XML. Default: text.
     #[serde(default)]
     format: Format,
-    /// With true, the call fails unless there is exactly one match. With false, several matches cause no warning.
+    /// With true, there must be exactly one match. With false, there may be several in `values`. Default: at most one, or any number of rows.
     single: Option<bool>,
 }
 
@@ -62,10 +61,14 @@ impl Query {
         let Some(fields) = &self.fields else {
             let values = converter.values(xpath.evaluate(root)?)?;
             self.check_count(values.len())?;
+            if values.len() > 1 && self.single.is_none() {
+                return Err(format!(
+                    "the XPath has {} matches; select one, or set `single: false` and read `values`",
+                    values.len()
+                ));
+            }
             let only = values.first().filter(|_| values.len() == 1);
-            let result = json!({"values": values, "value": only, "count": values.len()});
-            let doubt = (values.len() > 1 && self.single.is_none()).then(|| WarningKind::Ambiguous.warning(SEVERAL));
-            return Ok(with_warnings(result, doubt));
+            return Ok(json!({"values": values, "value": only, "count": values.len()}));
         };
         let fields = fields.iter().map(|(name, value)| self.field(name, value, input));
         let (fields, mut rows) = (fields.collect::<Result<Vec<_>, _>>()?, Vec::new());

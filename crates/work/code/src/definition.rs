@@ -26,14 +26,26 @@ pub struct Description {
     settings: Option<Map<String, Value>>,
 }
 
+/// A workflow function whose name has only one part.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the name `{name}` is not NAMESPACE/NAME")]
+pub struct MissingNamespace {
+    /// That name.
+    pub name: String,
+}
+
 /// The definition of the workflow `described` in the files of `call`. The `unimported` ones add nothing to its needs.
 ///
 /// # Errors
 /// If its name has no namespace.
-pub fn definition(call: &CodeCall, unimported: &BTreeSet<String>, described: Description) -> Result<Value, String> {
+pub fn definition(
+    call: &CodeCall,
+    unimported: &BTreeSet<String>,
+    described: Description,
+) -> Result<Value, MissingNamespace> {
     let Description { name, version, title, summary, input, secrets, tools, children, timeout, schedule, settings } =
         described;
-    let (namespace, name) = name.split_once('/').ok_or(format!("the name `{name}` is not NAMESPACE/NAME"))?;
+    let (namespace, name) = name.split_once('/').ok_or_else(|| MissingNamespace { name: name.clone() })?;
     let mut program = call.clone();
     program.files.retain(|path, _| !unimported.contains(path));
     let tools: BTreeSet<String> = tools

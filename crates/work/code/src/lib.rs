@@ -8,7 +8,7 @@ mod ledger;
 mod message;
 mod package;
 
-pub use definition::{Description, definition};
+pub use definition::{Description, MissingNamespace, definition};
 pub use ledger::Ledger;
 pub use message::{End, FromProcess, MESSAGE_MARK, Packed, ProcessError, Progress, Stream, ToProcess, Turn};
 pub use package::{Package, language_of};

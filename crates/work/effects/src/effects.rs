@@ -280,13 +280,12 @@ impl Effects {
     /// Runs `effect` to its end. An effect whose capability is not allowed here fails. Dropping the future cancels the
     /// effect.
     pub fn run<'a>(&'a self, context: EffectContext, effect: &'a Effect) -> BoxFuture<'a, EffectReport> {
-        if let Some(error) = crate::uploads::unread_by_model(effect) {
+        if let Some(error) = crate::uploads::unread_by_model(effect).or_else(|| crate::uploads::unsaved_by(effect)) {
             return Box::pin(std::future::ready(EffectReport::of(Outcome::Err(error))));
         }
         let uploads = crate::uploads::named_by(effect);
-        let warning = crate::uploads::unsaved_by(effect);
-        if !uploads.is_empty() || warning.is_some() || crate::uploads::sends_reference(effect) {
-            return Box::pin(self.run_with_uploads(context, effect, uploads, warning));
+        if !uploads.is_empty() || crate::uploads::sends_reference(effect) {
+            return Box::pin(self.run_with_uploads(context, effect, uploads));
         }
         // Boxed, or each caller's crate would compile all effects again.
         Box::pin(self.open_and_run(context, effect))

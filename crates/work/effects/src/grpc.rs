@@ -4,7 +4,7 @@
 //! memory.
 
 mod channel;
-mod codec;
+
 mod edition;
 mod proto;
 mod source;
@@ -13,6 +13,7 @@ mod status;
 use bytes::Bytes;
 use fleet_core::error::chain;
 use fleet_core::limits::{CALL_MESSAGES_MAX, EARLY_RESULT_BYTES_MAX};
+use fleet_protocol::rpc::Encoded;
 use fleet_workflow::machine::effect::call::GrpcRequest;
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use prost_reflect::MethodDescriptor;
@@ -28,7 +29,6 @@ use crate::files::LocalFiles;
 use crate::http::tls::TlsClient;
 use crate::http::{Credentials, HttpClient, IDEMPOTENCY_KEY};
 use crate::secrets::Mask;
-use codec::Plain;
 
 /// Calls gRPC services. Each call opens a new connection.
 #[derive(Debug)]
@@ -128,7 +128,7 @@ impl Call {
         let mut client = tonic::client::Grpc::new(channel).max_decoding_message_size(EARLY_RESULT_BYTES_MAX);
         client.ready().await.map_err(|error| failed(Status::unavailable(chain(&error))))?;
         // All kinds of methods have the same encoding of a request with one message.
-        let response = client.server_streaming(request, self.path.clone(), Plain).await.map_err(failed)?;
+        let response = client.server_streaming(request, self.path.clone(), Encoded).await.map_err(failed)?;
         let mut response = response.into_inner();
         let (mut messages, mut bytes) = (Vec::new(), 0);
         while let Some(message) = response.message().await.map_err(failed)? {

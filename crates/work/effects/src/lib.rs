@@ -56,7 +56,7 @@ pub use fleet_code::Progress;
 pub use functions::Functions;
 pub use guard::scratch::scratch_folders;
 pub use http::certificates::{ClientFiles, TlsFiles};
-pub use http::json_client::{JsonClient, node_client};
+pub use http::json_client::{JsonClient, JsonRequestError, node_client};
 pub use http::proxy::{Proxies, Proxy};
 pub use http::public_client::PublicClient;
 pub use http::targets::Targets;

@@ -25,6 +25,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use aws_lc_rs::digest::{SHA256, digest};
+use data_encoding::HEXLOWER;
 use fleet_core::limits::MESSAGE_SERVER_TIMEOUT;
 use fleet_core::{JobId, Timestamp};
 use fleet_effect_api::EffectContext;
@@ -286,7 +287,7 @@ impl Server {
 /// A name for the server: 23 letters and digits, which every broker accepts as the id of a client.
 fn short_name(name: &str) -> String {
     let digest = digest(&SHA256, name.as_bytes());
-    let letters: String = digest.as_ref().iter().take(9).map(|byte| format!("{byte:02x}")).collect();
+    let letters = HEXLOWER.encode(&digest.as_ref()[..9]);
     format!("fleet{letters}")
 }
 

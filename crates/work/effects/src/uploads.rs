@@ -11,7 +11,6 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use fleet_core::Digest;
 use fleet_core::upload::Upload;
-use fleet_tool_api::{Warning, WarningKind};
 use fleet_workflow::dsl::call::playbook::FUNCTIONS_SERVER;
 use fleet_workflow::dsl::tools::STANDARD_SERVERS;
 use fleet_workflow::machine::effect::{Effect, Redacted};
@@ -56,12 +55,13 @@ pub(crate) fn unread_by_model(effect: &Effect) -> Option<ErrorObject> {
     Some(ErrorObject::standard("validation", 400, "upload not read", detail))
 }
 
-/// The warning for a call that writes the reference of an upload to a table, a database or a message, which outlives the upload.
-pub(crate) fn unsaved_by(effect: &Effect) -> Option<Warning> {
+/// The error for a call that writes the reference of an upload to a table, a database or a message, which outlives the upload.
+pub(crate) fn unsaved_by(effect: &Effect) -> Option<ErrorObject> {
     let Effect::Tool(request) = effect.without_secrets() else { return None };
-    let text = "the call passes only a reference to an uploaded file, which expires; \
+    let text = "the call would pass only a reference to an uploaded file, which expires; \
                 to keep the file, attach it to a message, or copy it with `files.copy` and write that path";
-    writes_reference(&request.server, request.arguments.public()).then(|| WarningKind::Incomplete.warning(text))
+    writes_reference(&request.server, request.arguments.public())
+        .then(|| ErrorObject::standard("validation", 400, "upload not saved", text))
 }
 
 /// Whether a request, a broker message or a call of another program has the reference of an upload, which its receiver cannot read.

@@ -7,4 +7,3 @@ mod messages;
 #[path = "../../../../tests/harness/ports.rs"]
 mod ports;
 mod tls;
-mod warnings;

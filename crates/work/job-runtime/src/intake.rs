@@ -10,11 +10,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::cache::Cache;
-use fleet_core::{Digest, Error, ErrorKind, JobId, SiteName, json, limits};
+use fleet_core::{Digest, Error, ErrorKind, JobId, SiteName, WorkflowName, json, limits};
+use fleet_model::jobs::record::{Authorship, JobSpec};
 use fleet_node::JobRequest;
 use fleet_node::catalog::FileFacts;
 use fleet_protocol::pb::v1;
-use fleet_store::record::{Authorship, JobSpec, Payload, WorkflowName};
+use fleet_store::Payload;
 use fleet_workflow::dsl::document::{FleetSettings, OnDisconnect};
 use fleet_workflow::machine::INTERPRETER_VERSION;
 use fleet_workflow::validate::{lost_files, secret_hosts};
@@ -159,7 +160,7 @@ impl Intake {
         if bytes < HEAVY_BYTES {
             return work(self);
         }
-        let failed = || Error::new(ErrorKind::Internal, "submit: read the workflow file");
+        let failed = || Error::new(ErrorKind::Internal, "read the workflow file").in_operation("submit");
         let _permit = self.heavy.acquire().await.map_err(|source| failed().with_source(source))?;
         let intake = self.clone();
         let read = tokio::task::spawn_blocking(move || work(&intake)).await;
@@ -287,7 +288,7 @@ pub fn describe(file: &[u8]) -> Option<FileFacts> {
 }
 
 fn refused(message: String) -> Error {
-    Error::new(ErrorKind::InvalidInput, format!("submit: {message}"))
+    Error::new(ErrorKind::InvalidInput, message).in_operation("submit")
 }
 
 fn check_file(file: &[u8]) -> Result<(), Error> {
@@ -313,7 +314,8 @@ fn parse(file: &[u8]) -> Result<Workflow, Error> {
     if unsupported.is_empty() {
         return Ok(workflow);
     }
-    Err(Error::new(ErrorKind::Unsupported, format!("submit: {}", in_words(&unsupported)))
+    Err(Error::new(ErrorKind::Unsupported, in_words(&unsupported))
+        .in_operation("submit")
         .with_next_step("Run `fleetctl validate` to list the unsupported parts."))
 }
 
@@ -341,7 +343,7 @@ fn input_of(input: &[u8]) -> Result<Vec<u8>, Error> {
 /// The site that `request` names, or else its workflow.
 fn site_of(request: &v1::SubmitRequest, of_workflow: Option<&str>) -> Result<Option<SiteName>, Error> {
     let asked = if request.site.is_empty() { of_workflow } else { Some(request.site.as_str()) };
-    asked.map(|asked| asked.parse::<SiteName>().map_err(refused)).transpose()
+    asked.map(|asked| asked.parse::<SiteName>().map_err(|error| refused(error.to_string()))).transpose()
 }
 
 /// Time that a disconnected robot may continue the job; the language limits it to a day.

@@ -112,8 +112,8 @@ impl JobLogs {
     /// [`RESULT_DELAY_MAX`], and by half of the time that is `left` until the deadline.
     pub(crate) async fn finish(&self, job: JobId, path: &str, output: [Vec<u8>; 2], is_recorded: bool, left: Duration) {
         let stored = future::join(self.ended(job, path, is_recorded), self.keep_all(job, path, output));
-        let patience = if is_recorded { RESULT_DELAY_MAX.min(left / 2) } else { RESULT_DELAY_MAX };
-        if tokio::time::timeout(patience, stored).await.is_err() {
+        let wait_max = if is_recorded { RESULT_DELAY_MAX.min(left / 2) } else { RESULT_DELAY_MAX };
+        if tokio::time::timeout(wait_max, stored).await.is_err() {
             tracing::warn!(%job, path, "the disk is too slow for process output, so a part may be missing");
         }
     }

@@ -4,9 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, JobId};
+use fleet_model::jobs::record::{Author, Authorship, ChildJob, JobPrincipal, JobSpec};
 use fleet_node::catalog::{Catalog, Freshness, WorkflowRow};
-use fleet_store::record::Author;
-use fleet_store::record::{Authorship, ChildJob, JobPrincipal, JobSpec};
 use fleet_workflow::machine::effect::WorkflowRequest;
 use fleet_workflow::machine::event::ErrorObject;
 
@@ -146,8 +145,10 @@ fn not_begun(request: &WorkflowRequest, error: &Error) -> ErrorObject {
         ErrorKind::InvalidInput | ErrorKind::Unsupported => ("configuration", 400),
         _ => ("runtime", 500),
     };
-    let why = fleet_core::error::chain(error);
-    let why = why.strip_prefix("submit: ").unwrap_or(&why);
+    let why = match std::error::Error::source(error) {
+        Some(cause) => format!("{}: {}", error.reason(), fleet_core::error::chain(cause)),
+        None => error.reason().to_owned(),
+    };
     let detail = format!("workflow {}/{}: {why}", request.namespace, request.name);
     ErrorObject::standard(slug, status, "workflow not begun", detail)
 }

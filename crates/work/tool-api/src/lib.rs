@@ -11,13 +11,11 @@ pub mod reserved;
 pub mod spelling;
 mod surrogates;
 pub mod walls;
-mod warning;
 
 pub use browser_defaults::BrowserDefaults;
 pub use media_type::media_type;
 pub use reply::{FILE_BYTES_MAX, Failure, FailureKind, File, Reply};
 pub use surrogates::without_lone_surrogates;
-pub use warning::{WARNING_DETAILS, Warning, WarningKind, with_warnings};
 
 /// The first argument with which a robot starts its own program as the server `files`.
 pub const FILES_WORD: &str = "__fleet-files";

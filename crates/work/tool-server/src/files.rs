@@ -2,11 +2,13 @@
 //!
 //! The public modules also serve the other servers that read and write files or tables.
 
+mod appending;
 mod content;
 mod folders;
 mod pack;
 mod records;
 pub mod table;
+mod time_zone;
 pub mod turn;
 mod unpack;
 
@@ -55,8 +57,11 @@ pub fn server() -> Box<dyn Server> {
         .tool("readCsv", "Reads a CSV file. Returns `columns`, `rows`, `count` and `total`.", stateless(records::read))
         .tool("writeCsv", "Writes rows to a CSV file. Returns `path` and `count`.", stateless(records::write))
         .tool("keep", "Stores a file or text with the job. Returns `name` and `size`.", stateless(content::keep))
-        .selectors(&["list"], &["pattern", "only"])
-        .selectors(&["pack"], &["pattern"]);
+        .tool(
+            "timeZone",
+            "Returns the robot's time zone: its `name`, and its `offsets` from UTC.",
+            stateless(time_zone::of_robot),
+        );
     Box::new(tools)
 }
 

@@ -1,12 +1,12 @@
 //! A table of tools with common state. The type of a tool's arguments gives its JSON Schema.
 
 use schemars::JsonSchema;
-use schemars::generate::SchemaSettings;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::{Failure, FailureKind, Reply, Warning, WarningKind, with_warnings};
+use crate::arguments::{read, schema};
+use crate::{Failure, FailureKind, Reply};
 
 /// Data about a call, in addition to its arguments.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -55,14 +55,14 @@ pub trait Server: Send {
     fn has_state(&self) -> bool;
 }
 
-type Run<S> = Box<dyn Fn(&mut S, Value, &Call) -> Result<Reply, Failure> + Send>;
+type Run<S> = Box<dyn Fn(&mut S, Value, &[&str], &Call) -> Result<Reply, Failure> + Send>;
 
 struct Tool<S> {
     name: &'static str,
     description: &'static str,
-    schema: fn() -> Value,
+    schema: fn(&[&str]) -> Value,
     obstacle: fn() -> Option<String>,
-    selectors: Vec<&'static str>,
+    nullable: Vec<&'static str>,
     run: Run<S>,
 }
 
@@ -86,13 +86,15 @@ impl<S: State> Toolset<S> {
         description: &'static str,
         run: impl Fn(&mut S, A, &Call) -> Result<R, Failure> + Send + 'static,
     ) -> Self {
-        let run = move |state: &mut S, arguments, call: &Call| run(state, read(arguments)?, call).map(Into::into);
+        let run = move |state: &mut S, arguments, nullable: &[&str], call: &Call| {
+            run(state, read(arguments, nullable)?, call).map(Into::into)
+        };
         self.tools.push(Tool {
             name,
             description,
             schema: schema::<A>,
             obstacle: || None,
-            selectors: Vec::new(),
+            nullable: Vec::new(),
             run: Box::new(run),
         });
         self
@@ -107,12 +109,11 @@ impl<S: State> Toolset<S> {
         self
     }
 
-    /// These `arguments` select what the `tools` work on. A `null` in one of them causes a warning, because missing data then
-    /// widens a search or selects another target. Call it after the tools were added.
+    /// These `arguments` of the `tools` may be `null`, which means "none". Call it after the tools were added.
     #[must_use]
-    pub fn selectors(mut self, tools: &[&str], arguments: &[&'static str]) -> Self {
+    pub fn nullable(mut self, tools: &[&str], arguments: &[&'static str]) -> Self {
         for tool in self.tools.iter_mut().filter(|tool| tools.contains(&tool.name)) {
-            tool.selectors.extend_from_slice(arguments);
+            tool.nullable.extend_from_slice(arguments);
         }
         self
     }
@@ -120,11 +121,11 @@ impl<S: State> Toolset<S> {
 
 impl<S: State> Server for Toolset<S> {
     fn tools(&self) -> Vec<Description> {
-        let describe = |&Tool { name, description, schema, obstacle, .. }| Description {
-            name,
-            description,
-            input_schema: schema(),
-            obstacle: obstacle(),
+        let describe = |tool: &Tool<S>| Description {
+            name: tool.name,
+            description: tool.description,
+            input_schema: (tool.schema)(&tool.nullable),
+            obstacle: (tool.obstacle)(),
         };
         self.tools.iter().map(describe).collect()
     }
@@ -139,54 +140,10 @@ impl<S: State> Server for Toolset<S> {
             return Err(Failure::new(FailureKind::Failed, format!("`{name}` is not available here: {reason}")));
         }
 
-        let warnings = null_warnings(&tool.selectors, &arguments);
-        let Reply { value, files } = (tool.run)(&mut self.state, arguments, call)?;
-        Ok(Reply { value: with_warnings(value, warnings), files })
+        (tool.run)(&mut self.state, arguments, &tool.nullable, call)
     }
 
     fn has_state(&self) -> bool {
         self.state.is_in_use()
     }
-}
-
-/// A warning for each of the `selectors` that is `null`. A refusal would break workflows of earlier releases.
-fn null_warnings(selectors: &[&str], arguments: &Value) -> Vec<Warning> {
-    let missing = selectors.iter().copied().filter(|&name| arguments.get(name).is_some_and(Value::is_null));
-    let warning = |name: &str| {
-        WarningKind::Ambiguous.warning(format!(
-            "`{name}` is null and was ignored, but it selects what the call works on; give it a value, or omit it"
-        ))
-    };
-    missing.map(warning).collect()
-}
-
-/// Reads arguments. `null` means "not given", because expressions return it for missing data.
-fn read<A: DeserializeOwned>(arguments: Value) -> Result<A, Failure> {
-    let mut members = match arguments {
-        Value::Object(members) => members,
-        Value::Null => serde_json::Map::new(),
-        _ => return Err(Failure::invalid("the arguments must be an object")),
-    };
-    members.retain(|_, value| !value.is_null());
-    serde_path_to_error::deserialize(Value::Object(members)).map_err(|error| {
-        let (path, cause) = (error.path().to_string(), error.inner().to_string());
-        Failure::invalid(match path.as_str() {
-            // A type that reads its members itself names the argument in this form.
-            "." if cause.starts_with('`') && cause.contains("`: ") => cause,
-            "." => format!("wrong arguments: {cause}"),
-            _ => format!("`{path}`: {cause}"),
-        })
-    })
-}
-
-/// The schema without references, which many clients do not resolve.
-fn schema<A: JsonSchema>() -> Value {
-    let settings = SchemaSettings::draft2020_12().with(|settings| {
-        settings.inline_subschemas = true;
-        settings.meta_schema = None;
-    });
-    let mut schema = settings.into_generator().into_root_schema_for::<A>();
-    schema.remove("title");
-    schema.remove("description");
-    schema.to_value()
 }

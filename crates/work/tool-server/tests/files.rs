@@ -59,7 +59,7 @@ fn utf16(text: &str, unit: fn(u16) -> [u8; 2]) -> Vec<u8> {
 #[test]
 fn every_argument_has_a_description() {
     for tool in fleet_tool_server::files::server().tools() {
-        for (name, schema) in tool.input_schema["properties"].as_object().expect("arguments") {
+        for (name, schema) in tool.input_schema["properties"].as_object().into_iter().flatten() {
             assert!(schema["description"].is_string(), "{}.{name}", tool.name);
         }
     }

@@ -9,7 +9,7 @@ do:
       call: http
       with:
         method: patch
-        endpoint: ${ "https://kubernetes.default.svc" + .path }
+        endpoint: ${ "https://kubernetes.default.svc" + (.path | raw) }
         headers:
           Authorization: ${ "Bearer " + .bearer }
           Content-Type: application/merge-patch+json

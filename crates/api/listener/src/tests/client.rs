@@ -248,7 +248,7 @@ fn overloaded(fleet: &Fleet) -> Node {
 async fn patient_read_waits_for_an_overloaded_node() {
     let fleet = Fleet::found();
     let node = overloaded(&fleet);
-    let client = hurried_client(&fleet, &node).await.with_read_patience(Duration::from_secs(60));
+    let client = hurried_client(&fleet, &node).await.with_read_extension(Duration::from_secs(60));
 
     client.list_nodes(v1::ListNodesRequest {}).await.unwrap();
 }
@@ -273,7 +273,7 @@ async fn patient_read_waits_for_a_slow_handshake() {
     let options = ClientOptions { endpoints, deadline: SLOW_ANSWER / 2, ..ClientOptions::default() };
     let client = FleetConnection::new(options).unwrap();
     assert_eq!(ask(&client).await.unwrap_err().kind, ErrorKind::Unavailable);
-    assert_eq!(ask(&client.with_read_patience(Duration::from_secs(60))).await.unwrap(), "slow");
+    assert_eq!(ask(&client.with_read_extension(Duration::from_secs(60))).await.unwrap(), "slow");
     forwarding.abort();
 }
 
@@ -286,7 +286,7 @@ async fn only_a_change_that_timed_out_may_still_take_effect() {
     let read = reader.list_nodes(v1::ListNodesRequest {}).await.unwrap_err();
     assert_eq!((read.kind, read.next_step), (ErrorKind::DeadlineExceeded, None));
 
-    let writer = hurried_client(&fleet, &node).await.with_read_patience(Duration::from_secs(60));
+    let writer = hurried_client(&fleet, &node).await.with_read_extension(Duration::from_secs(60));
     let change = writer.create_token(v1::CreateTokenRequest::default()).await.unwrap_err();
     assert_eq!(change.kind, ErrorKind::DeadlineExceeded);
     assert!(change.next_step.unwrap().contains("may still take effect"));

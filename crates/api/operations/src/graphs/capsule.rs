@@ -6,10 +6,10 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::views::{AddedCommit, GraphCommit, GraphTag};
 use super::{CommittingStep, Log, Neighborhood, NewCommit, OneNode, OneTag, Seed, Tagging, Version, Way, Which};
 use crate::calls::Calls;
 use crate::input::Text;
-use crate::views::graph::{AddedCommit, GraphCommit, GraphTag};
 
 /// An operation on one graph.
 #[derive(Debug, Deserialize)]

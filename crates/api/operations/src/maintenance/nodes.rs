@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use crate::views::maintenance::{Finding, NamedNode, Store, Stores, VerifiedNode};
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
@@ -12,9 +11,10 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio::time::Instant;
 
+use super::views::{Finding, NamedNode, Store, Stores, VerifiedNode};
 use crate::Nothing;
 use crate::calls::Calls;
-use crate::nodes::Which;
+use crate::members::nodes::Which;
 
 /// Interval between two looks at a node.
 const LOOK_EVERY: Duration = Duration::from_millis(250);

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::views::maintenance::{NodeVersion, Pause, Pauses, UnreachedSite, Versions};
 use fleet_core::Error;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
@@ -11,6 +10,7 @@ use futures_util::{StreamExt, stream};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::views::{NodeVersion, Pause, Pauses, UnreachedSite, Versions};
 use crate::Nothing;
 use crate::calls::Calls;
 use crate::input::Moment;

@@ -6,9 +6,9 @@ use fleet_protocol::pb::v1::maintenance_client::MaintenanceClient;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::views::SiteTiming;
 use crate::Nothing;
 use crate::calls::Calls;
-use crate::views::maintenance::SiteTiming;
 
 pub(super) async fn show(calls: Calls, _: Nothing) -> Result<SiteTiming, Error> {
     Ok(calls.fleet(MaintenanceClient::get_site_timing, v1::GetSiteTimingRequest {}).await?.into())

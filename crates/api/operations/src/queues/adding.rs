@@ -6,17 +6,17 @@ use fleet_core::limits::INLINE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, JobId, SiteName};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use fleet_protocol::text::job_id;
 use fleet_tables::annotations::{Annotations, ROW, ROW_PREFIX};
 use fleet_tables::batch_rows::{self, BadRow};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::views::{AddedJob, AddedJobs};
 use crate::calls::Calls;
 use crate::input::{Moment, Text};
-use crate::views::queue::AddedJob;
-use crate::views::{AddedJobs, job_id};
-use crate::workflows::Source;
+use crate::submission::Source;
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]

@@ -7,8 +7,8 @@ use futures_util::future::join_all;
 
 use super::start::{Start, is_version_of, kind_of};
 use super::trigger_sites::TriggerSite;
-use super::without_version;
 use crate::calls::Calls;
+use crate::workflow_names::without_version;
 
 /// A version that becomes, or already is, the latest release.
 #[derive(Clone, Copy)]

@@ -3,9 +3,11 @@
 use fleet_core::{Error, ErrorKind};
 use serde_json::Value;
 
+use super::preview;
 use super::start::{NEEDS_REPLACEMENT, Start, if_present};
-use super::{Source, preview, without_version};
 use crate::calls::Calls;
+use crate::submission::Source;
+use crate::workflow_names::without_version;
 
 /// What the callers of a webhook must present.
 #[derive(Clone, Copy)]

@@ -11,13 +11,15 @@ use serde_json::{Value, json};
 
 use super::earlier::{Earlier, EarlierTrigger, Release};
 use super::guards::{Protection, has_other_source, needs_replacement};
-use super::{Source, without_version};
+use super::views::{DeployedWorkflow, StartChange};
 use crate::calls::Calls;
+use crate::queues::views::Queue;
 use crate::queues::{self, Rules};
 use crate::schedules;
+use crate::submission::Source;
+use crate::triggers::views::Trigger;
 use crate::triggers::{self, Beginning, Settings};
-use crate::views::workflow::{DeployedWorkflow, StartChange};
-use crate::views::{Queue, Trigger};
+use crate::workflow_names::without_version;
 
 /// The rule of a new queue. A server refuses a wrong row again, so retries would only delay its correction.
 pub const NO_RETRY_STATUSES: [u32; 3] = [400, 404, 422];

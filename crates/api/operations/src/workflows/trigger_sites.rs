@@ -9,10 +9,10 @@ use fleet_protocol::pb::v1;
 use super::start::if_present;
 use crate::calls::Calls;
 use crate::triggers;
-use crate::views::Trigger;
+use crate::triggers::views::Trigger;
 
 /// How long a deployment waits for other sites.
-const PATIENCE: Duration = Duration::from_secs(3);
+const OTHER_SITES_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum TriggerSite {
@@ -54,7 +54,7 @@ impl TriggerSite {
         match self {
             Self::Called => if_present(ask().await),
             Self::Silent(_) => Err(offline()),
-            Self::Other(_) => match tokio::time::timeout(PATIENCE, ask()).await {
+            Self::Other(_) => match tokio::time::timeout(OTHER_SITES_TIMEOUT, ask()).await {
                 Ok(Err(error)) if error.kind.is_retryable() => Err(offline()),
                 Ok(answer) => if_present(answer),
                 Err(elapsed) => Err(offline().with_source(elapsed)),

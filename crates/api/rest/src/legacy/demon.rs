@@ -12,7 +12,8 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::Response;
 use fleet_contracts::graph::Code;
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::{Approval, Job};
+use fleet_operations::approvals::views::Approval;
+use fleet_operations::jobs::views::Job;
 use serde_json::json;
 
 use super::job::{ACTIVE, PENDING, Statuses, WorkflowName};

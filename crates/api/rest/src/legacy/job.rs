@@ -1,8 +1,8 @@
 //! Facts about a native job that both source systems need. Pure.
 
 use fleet_core::Error;
-use fleet_operations::views::Job;
-use fleet_operations::views::states::JobState;
+use fleet_operations::jobs::states::JobState;
+use fleet_operations::jobs::views::Job;
 
 use super::request::{invalid, time_ms};
 

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::{Job, Jobs};
+use fleet_operations::jobs::views::{Job, Jobs};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use serde::Serialize;

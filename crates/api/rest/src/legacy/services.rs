@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 
 use axum::http::StatusCode;
 use fleet_core::{Clock, SystemClock};
-use fleet_operations::views::Service;
-use fleet_operations::views::states::{ReplicaState, ServiceStatus};
-use fleet_operations::{breakers, incidents, services};
+use fleet_operations::alerts::incidents;
+use fleet_operations::services;
+use fleet_operations::services::breakers;
+use fleet_operations::services::states::{ReplicaState, ServiceStatus};
+use fleet_operations::services::views::Service;
 use serde_json::{Value, json};
 
 use super::request::{Reply, Request, invalid, ok, reply};

@@ -1,7 +1,8 @@
 //! Fills the form of an action with what the fleet has: lists of names, and the inputs of the chosen workflow.
 
-use fleet_operations::workflows::{self, without_version};
-use fleet_operations::{Nothing, alerts, users};
+use fleet_operations::accounts::users;
+use fleet_operations::workflow_names::without_version;
+use fleet_operations::{Nothing, alerts, workflows};
 use serde_json::{Value, json};
 
 use crate::fields::Fields;

@@ -3,7 +3,7 @@
 use fleet_contracts::bundle;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::input::Text;
-use fleet_operations::{Declaration, contracts, workflows};
+use fleet_operations::{Declaration, schemas, workflows};
 use maud::html;
 use serde_json::Value;
 
@@ -85,12 +85,11 @@ async fn known(visit: &Visit, kind: DocumentKind, name: &str) -> Result<Option<V
         return Ok(Some(schema.to_string().into_bytes()));
     }
     let (name, version) = name.split_once('@').unwrap_or((name, "latest"));
-    let Some((name, version)) =
-        Text::optional(name).zip(Text::optional(version)).filter(|_| visit.may(&contracts::GET))
+    let Some((name, version)) = Text::optional(name).zip(Text::optional(version)).filter(|_| visit.may(&schemas::GET))
     else {
         return Ok(None);
     };
-    match visit.call(contracts::GET, contracts::Which { name, version }).await {
+    match visit.call(schemas::GET, schemas::Which { name, version }).await {
         Err(error) if matches!(error.kind, ErrorKind::NotFound | ErrorKind::Unsupported) => Ok(None),
         found => Ok(found?.json_schema.map(String::into_bytes)),
     }

@@ -2,11 +2,11 @@
 
 use axum::response::Response;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
-use fleet_operations::filter::Conditions;
 use fleet_operations::input::Text;
-use fleet_operations::views::states::{JobState, TaskState};
-use fleet_operations::views::{Job, Task};
-use fleet_operations::workflows::without_version;
+use fleet_operations::jobs::filter::Conditions;
+use fleet_operations::jobs::states::{JobState, TaskState};
+use fleet_operations::jobs::views::{Job, Task};
+use fleet_operations::workflow_names::without_version;
 use fleet_operations::{jobs, workflows};
 use serde_json::json;
 

@@ -5,8 +5,8 @@ use axum::body::Body;
 use axum::response::Response;
 use fleet_contracts::cloud::FormData;
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::events::views::PublishedEvent;
 use fleet_operations::events::{PUBLISH, Publication};
-use fleet_operations::views::PublishedEvent;
 use serde_json::{Map, Value, json};
 
 use super::document::{self, READ_RIGHT};

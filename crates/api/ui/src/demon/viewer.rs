@@ -4,7 +4,7 @@ use axum::Extension;
 use axum::response::Response;
 use fleet_core::Error;
 use fleet_diagram::Graph;
-use fleet_operations::views::Job;
+use fleet_operations::jobs::views::Job;
 use maud::html;
 use serde_json::Value;
 

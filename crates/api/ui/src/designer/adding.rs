@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use fleet_editor::OutlinedTask;
 use fleet_editor::catalog::{self, Look};
-use fleet_operations::views::Workflow;
+use fleet_operations::workflows::views::Workflow;
 use maud::{Html, html};
 use serde_json::{Value, json};
 

@@ -6,14 +6,15 @@ use std::time::{Duration, Instant};
 use fleet_diagram::Mark;
 use fleet_editor::OutlinedTask;
 use fleet_editor::dry_run::{self, DryRun, End, Recorded, Samples};
-use fleet_operations::views::states::JobState;
-use fleet_operations::views::{Job, Task, time_ms};
+use fleet_operations::jobs::states::JobState;
+use fleet_operations::jobs::views::{Job, Task};
+use fleet_operations::output::time_ms;
 use fleet_protocol::pb::v1;
 use fleet_workflow::machine::TaskReport;
 use maud::{Html, html};
 use serde_json::{Value, json};
 
-use super::draft::Draft;
+use super::draft::EditedWorkflow;
 use super::request::DRY_RUN;
 use crate::fields::{Fields, plain};
 use crate::parts::{graph, notice, state, text, time};
@@ -42,7 +43,12 @@ impl Data {
         Self { run, waited_ms: 0 }
     }
 
-    pub(super) fn of_dry_run(draft: &Draft, input: &Value, samples: &str, now_ms: u64) -> Result<Self, String> {
+    pub(super) fn of_dry_run(
+        draft: &EditedWorkflow,
+        input: &Value,
+        samples: &str,
+        now_ms: u64,
+    ) -> Result<Self, String> {
         let run = dry_run(draft, input, Answers::Samples(samples), now_ms)?;
         let mut job = Job { input: input.clone(), ..Self::default().run };
         let (state, reason) = match run.end {
@@ -150,7 +156,12 @@ pub(super) enum Answers<'a> {
 }
 
 /// Runs the text with these `answers`. Call it on a big stack.
-pub(super) fn dry_run(draft: &Draft, input: &Value, answers: Answers<'_>, now_ms: u64) -> Result<DryRun, String> {
+pub(super) fn dry_run(
+    draft: &EditedWorkflow,
+    input: &Value,
+    answers: Answers<'_>,
+    now_ms: u64,
+) -> Result<DryRun, String> {
     let workflow = draft.workflow.as_ref().ok_or("the dry run continues when the source has no errors")?;
     let began = Instant::now();
     let is_late = || began.elapsed() > DRY_RUN_TIME_MAX;

@@ -1,15 +1,16 @@
 //! Deploys the text of the designer. If that changes how jobs start, the author first confirms a [`Plan`].
 
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::workflow::StartChange;
-use fleet_operations::views::{DeployedWorkflow, Schedule, Workflow};
+use fleet_operations::schedules::views::Schedule;
+use fleet_operations::submission::Source;
 use fleet_operations::workflows::start::{NEEDS_REPLACEMENT, noun};
-use fleet_operations::workflows::{self, Deployment, List, Source, Which, next_version};
+use fleet_operations::workflows::views::{DeployedWorkflow, StartChange, Workflow};
+use fleet_operations::workflows::{self, Deployment, List, Which, next_version};
 use fleet_operations::{schedules, triggers};
 use fleet_workflow::source::portable;
 use maud::{Html, html};
 
-use super::draft::{Draft, Name};
+use super::draft::{EditedWorkflow, Name};
 use super::plan::Plan;
 use super::publish::Outcome;
 use super::request::Consent;
@@ -17,12 +18,17 @@ use super::start::whole_address;
 use crate::parts::{self, notice, text};
 use crate::visit::Visit;
 
-pub(super) async fn deploy(visit: &Visit, draft: &Draft, consent: Option<&Consent>) -> Outcome {
+pub(super) async fn deploy(visit: &Visit, draft: &EditedWorkflow, consent: Option<&Consent>) -> Outcome {
     let (Some(name), Some(_)) = (&draft.name, &draft.workflow) else { return Outcome::invalid("deploy") };
     attempt(visit, draft, name, consent).await.unwrap_or_else(|error| Outcome::failed(&error))
 }
 
-async fn attempt(visit: &Visit, draft: &Draft, name: &Name, consent: Option<&Consent>) -> Result<Outcome, Error> {
+async fn attempt(
+    visit: &Visit,
+    draft: &EditedWorkflow,
+    name: &Name,
+    consent: Option<&Consent>,
+) -> Result<Outcome, Error> {
     let existing = version(visit, name, &name.version).await?.and_then(|existing| existing.file);
     if existing.is_some_and(|file| file.into_bytes() != portable(draft.request.source.clone().into_bytes())) {
         return Ok(version_exists(visit, name).await);
@@ -60,7 +66,7 @@ async fn attempt(visit: &Visit, draft: &Draft, name: &Name, consent: Option<&Con
     })
 }
 
-async fn send(visit: &Visit, draft: &Draft) -> Result<DeployedWorkflow, Error> {
+async fn send(visit: &Visit, draft: &EditedWorkflow) -> Result<DeployedWorkflow, Error> {
     let mut deployed = visit.call(workflows::DEPLOY, Deployment { files: vec![draft.request.source.clone()] }).await?;
     deployed.workflows.pop().ok_or_else(|| Error::new(ErrorKind::Internal, "the site has deployed no workflow"))
 }
@@ -79,7 +85,7 @@ async fn update(visit: &Visit, schedule: &Schedule, workflow: &str) -> Result<()
 
 fn report(
     visit: &Visit,
-    draft: &Draft,
+    draft: &EditedWorkflow,
     name: &Name,
     result: &DeployedWorkflow,
     updates: &[(&str, Result<(), Error>)],
@@ -117,7 +123,7 @@ fn report(
     }
 }
 
-fn start_change(visit: &Visit, draft: &Draft, change: &StartChange) -> Html {
+fn start_change(visit: &Visit, draft: &EditedWorkflow, change: &StartChange) -> Html {
     let object = if change.kind == "queue" { "queue" } else { "trigger" };
     let address = change.address.as_ref().map(|address| whole_address(visit, draft, address));
     html! {

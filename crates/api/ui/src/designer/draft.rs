@@ -6,7 +6,7 @@ use fleet_editor::form::start::{CRON, ZONE, kind};
 use fleet_editor::{Edit, Edited, OutlinedTask, apply, blocks, form, outline, palette};
 use fleet_workflow::dsl::start::{SOURCE, START, default_name};
 use fleet_workflow::source::{self, Content};
-use fleet_workflow::{Problem, Workflow};
+use fleet_workflow::{MissingArgument, Problem, Workflow};
 use serde_json::Value;
 
 use super::request::{Command, Request};
@@ -16,7 +16,7 @@ use crate::fields::Fields;
 /// The times of a new schedule.
 const EVERY_MORNING: &str = "0 8 * * *";
 
-pub(super) struct Draft {
+pub(super) struct EditedWorkflow {
     /// The request, with the new text and selection.
     pub(super) request: Request,
     /// Why the command has changed nothing.
@@ -67,7 +67,7 @@ impl fmt::Display for Name {
     }
 }
 
-impl Draft {
+impl EditedWorkflow {
     pub(super) fn new(mut request: Request) -> Self {
         let mut refusal = None;
         match edit(&request) {
@@ -138,12 +138,12 @@ impl Draft {
 /// Names a missing argument as the form does.
 fn with_label(problem: Problem, text: &str) -> Problem {
     let reworded = || {
-        let (call, name) = problem.message.strip_suffix("`; add it to `with`")?.split_once(" needs the argument `")?;
+        let MissingArgument { call, name } = problem.missing_argument.as_deref()?;
         let task = problem.pointer.strip_suffix("/call").or_else(|| problem.pointer.strip_suffix("/with"))?;
         let fields = form::fields(text, task).ok()?;
-        let field = fields.iter().find(|field| field.pointer.strip_prefix("/with/") == Some(name))?;
+        let field = fields.iter().find(|field| field.pointer.strip_prefix("/with/") == Some(name.as_str()))?;
         let alternative = if name == "server" { "a connection, or " } else { "" };
-        Some(format!("{call} needs {alternative}a value for “{}” (`{name}`)", field.label))
+        Some(format!("`{call}` needs {alternative}a value for “{}” (`{name}`)", field.label))
     };
     match reworded() {
         Some(message) => Problem { message, ..problem },
@@ -241,11 +241,11 @@ mod tests {
     fn cursor_selects_the_innermost_task() {
         let target = fleet_editor::Target::Inside("/do".to_owned());
         let command = Some(Command::Insert { word: "for".to_owned(), target });
-        let draft = Draft::new(Request { source: NEW_WORKFLOW.to_owned(), command, ..Request::default() });
+        let draft = EditedWorkflow::new(Request { source: NEW_WORKFLOW.to_owned(), command, ..Request::default() });
         assert!(draft.workflow.is_some());
         assert_eq!(draft.request.selected, "/do/0/loop");
         let line = Some(draft.request.source.lines().count());
-        let draft = Draft::new(Request { line, command: None, ..draft.request });
+        let draft = EditedWorkflow::new(Request { line, command: None, ..draft.request });
         assert_eq!(draft.request.selected, "/do/0/loop/do/0/step");
     }
 
@@ -254,14 +254,15 @@ mod tests {
         let source =
             "id: r\nversion: 1.0.0\nstates: [{name: a, type: task, action: {functionRef: {refName: echo, arguments: {message: hi}}}, end: true}]"
                 .to_owned();
-        let draft = Draft::new(Request { source, ..Request::default() });
+        let draft = EditedWorkflow::new(Request { source, ..Request::default() });
         assert!(draft.workflow.is_some() && draft.tasks.is_some_and(|tasks| !tasks.is_empty()));
     }
 
     #[test]
     fn refused_edit_keeps_text_and_selection() {
         let (source, selected) = ("do: [".to_owned(), "/do/0/a".to_owned());
-        let draft = Draft::new(Request { source, selected, command: Some(Command::Delete), ..Request::default() });
+        let draft =
+            EditedWorkflow::new(Request { source, selected, command: Some(Command::Delete), ..Request::default() });
         assert!(draft.refusal.is_some() && draft.tasks.is_none() && !draft.problems.is_empty());
         assert_eq!([draft.request.source, draft.request.selected], ["do: [", "/do/0/a"]);
     }

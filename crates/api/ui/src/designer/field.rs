@@ -9,7 +9,7 @@ use fleet_workflow::Severity;
 use maud::{Html, html};
 use serde_json::Value;
 
-use super::draft::Draft;
+use super::draft::EditedWorkflow;
 use super::preview::Preview;
 use super::stored::{Offer, Stored};
 use crate::parts::{schedule, text};
@@ -22,7 +22,7 @@ const VALUES_MAX: usize = 5;
 
 /// What all fields of a form need.
 pub(super) struct Context<'a> {
-    pub(super) draft: &'a Draft,
+    pub(super) draft: &'a EditedWorkflow,
     pub(super) preview: &'a Preview,
     pub(super) visit: &'a Visit,
     pub(super) stored: &'a Stored,

@@ -1,8 +1,8 @@
 //! The page of the designer around the parts that change.
 
-use fleet_operations::jobs::SUBMIT;
-use fleet_operations::views::Workflow;
+use fleet_operations::submission::SUBMIT;
 use fleet_operations::workflows;
+use fleet_operations::workflows::views::Workflow;
 use maud::{Html, html};
 
 use super::view::View;

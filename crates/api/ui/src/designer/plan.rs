@@ -1,14 +1,15 @@
 //! What a deployment would do to triggers, schedules and queues. The author sees it before anything changes.
 
 use fleet_core::{Error, ErrorKind, version};
-use fleet_operations::views::{Schedule, Workflow};
+use fleet_operations::schedules::views::Schedule;
 use fleet_operations::workflows::earlier::{Earlier, Release};
 use fleet_operations::workflows::start::{Start, Step, is_version_of, noun};
+use fleet_operations::workflows::views::Workflow;
 use fleet_operations::{consent, queues, triggers, workflows};
 use fleet_workflow::dsl::start::declaration;
 use maud::{Html, html};
 
-use super::draft::{Draft, Name};
+use super::draft::{EditedWorkflow, Name};
 use super::start;
 use crate::heavy;
 use crate::manage::schedules;
@@ -29,7 +30,7 @@ impl Plan {
     /// `latest` is the release that the draft would replace. It fails if the start could not be applied.
     pub(super) async fn read(
         visit: &Visit,
-        draft: &Draft,
+        draft: &EditedWorkflow,
         name: &Name,
         latest: Option<Workflow>,
     ) -> Result<Self, Error> {
@@ -163,7 +164,7 @@ impl Plan {
 }
 
 /// What the earlier deployments of the draft's workflow have left.
-async fn earlier(visit: &Visit, draft: &Draft, start: Option<&Start>) -> Result<Earlier, Error> {
+async fn earlier(visit: &Visit, draft: &EditedWorkflow, start: Option<&Start>) -> Result<Earlier, Error> {
     let preview = match workflows::preview(visit.calls(), draft.request.source.clone().into_bytes()).await {
         // The leader has a release without starts.
         Err(error) if error.kind == ErrorKind::Unsupported => return Ok(Earlier::default()),

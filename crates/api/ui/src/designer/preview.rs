@@ -9,8 +9,8 @@ use fleet_editor::dry_run::{DryRun, Recorded};
 use fleet_editor::form::start::kind;
 use fleet_editor::member_path;
 use fleet_operations::jobs;
-use fleet_operations::views::states::JobState;
-use fleet_operations::views::{Job, JobJournal};
+use fleet_operations::jobs::states::JobState;
+use fleet_operations::jobs::views::{Job, JobJournal};
 use fleet_workflow::expr::{Val, paths};
 use fleet_workflow::machine::event::Event;
 use fleet_workflow::machine::trace::{RunData, Trace};
@@ -20,7 +20,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use super::data::{self, Answers};
-use super::draft::Draft;
+use super::draft::EditedWorkflow;
 use super::request::{DRY_RUN, Request};
 use crate::parts::{state, text};
 use crate::visit::Visit;
@@ -165,7 +165,7 @@ pub(super) struct Preview {
 
 impl Preview {
     /// Call it on a big stack. `samples` is the text of the sample responses, if a dry run is selected.
-    pub(super) fn new(draft: &Draft, results: &Results, samples: Option<&str>, now_ms: u64) -> Self {
+    pub(super) fn new(draft: &EditedWorkflow, results: &Results, samples: Option<&str>, now_ms: u64) -> Self {
         let typed = draft.input.clone().ok();
         let of_job = results.selected.as_ref().filter(|_| samples.is_none()).map(|past| past.job.input.clone());
         let mut preview = Self { workflow_input: of_job.or(typed).unwrap_or_else(|| json!({})), ..Self::default() };
@@ -289,7 +289,7 @@ impl Preview {
         locals.chain(self.pickable_input().map(|input| (String::new(), input))).chain(wider).collect()
     }
 
-    pub(super) fn render(&self, visit: &Visit, draft: &Draft, results: &Results) -> Html {
+    pub(super) fn render(&self, visit: &Visit, draft: &EditedWorkflow, results: &Results) -> Html {
         let is_task = draft.selected().is_some();
         let has_task =
             |job: &&Job| job.tasks.iter().any(|one| draft.selected().is_some_and(|task| task.name == one.name));
@@ -343,12 +343,12 @@ impl Preview {
 }
 
 /// An invalid `draft` with a pause in place of the task at `pointer`. A half-filled task needs data to pick from.
-fn without_invalid_task(draft: &Draft, pointer: &str) -> Option<Draft> {
+fn without_invalid_task(draft: &EditedWorkflow, pointer: &str) -> Option<EditedWorkflow> {
     let mut file = draft.workflow.is_none().then(|| draft.file.clone())?;
     let task = file.pointer_mut(pointer)?.as_object_mut()?;
     task.retain(|key, _| key == "input");
     task.insert("wait".to_owned(), json!({ "seconds": 1 }));
-    Some(Draft::new(Request { source: file.to_string(), ..Request::default() }))
+    Some(EditedWorkflow::new(Request { source: file.to_string(), ..Request::default() }))
 }
 
 /// The name of the first task whose result is not known.
@@ -358,7 +358,7 @@ fn first_unanswered(run: &DryRun) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use fleet_operations::views::JournalRecord;
+    use fleet_operations::jobs::views::JournalRecord;
     use fleet_workflow::machine::command::EffectPath;
     use fleet_workflow::machine::event::{ErrorObject, Outcome};
 
@@ -392,7 +392,8 @@ do:
                 journal: journal[..=results].to_vec(),
                 is_whole: true,
             });
-            let draft = Draft::new(Request { source: text, selected: selected.to_owned(), ..Request::default() });
+            let draft =
+                EditedWorkflow::new(Request { source: text, selected: selected.to_owned(), ..Request::default() });
             Preview::new(&draft, &Results { selected: selected_job, trials: Vec::new() }, None, 0)
         };
         fleet_workflow::machine::on_big_stack(build).unwrap()

@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use fleet_core::names::TEST_SUFFIX;
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::jobs::SUBMIT;
+use fleet_operations::submission::SUBMIT;
 use fleet_workflow::dsl::start::source_workflow;
 use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
-use super::draft::{Draft, Origin};
+use super::draft::{EditedWorkflow, Origin};
 use super::preview::{Preview, Results};
 use super::request::{Account, DRY_RUN};
 use crate::heavy;
@@ -44,7 +44,7 @@ impl Outcome {
     }
 }
 
-pub(super) async fn run(visit: &Visit, draft: &Draft) -> Outcome {
+pub(super) async fn run(visit: &Visit, draft: &EditedWorkflow) -> Outcome {
     let input = match (&draft.workflow, &draft.input) {
         (None, _) => return Outcome::invalid("run"),
         (_, Err(reason)) => return Outcome::failed(&Error::new(ErrorKind::InvalidInput, reason)),
@@ -56,7 +56,7 @@ pub(super) async fn run(visit: &Visit, draft: &Draft) -> Outcome {
 }
 
 /// Runs the selected task with the data that the page shows for it.
-pub(super) async fn run_task(visit: &Visit, draft: &Arc<Draft>, results: Results) -> Outcome {
+pub(super) async fn run_task(visit: &Visit, draft: &Arc<EditedWorkflow>, results: Results) -> Outcome {
     if draft.workflow.is_none() {
         return Outcome::invalid("run");
     }
@@ -93,14 +93,14 @@ async fn submit(visit: &Visit, mut workflow: Value, input: Value) -> Outcome {
 }
 
 /// Runs the source of the poll. The job returns the whole result, so that the author can choose a list in it.
-pub(super) async fn probe(visit: &Visit, draft: &Draft) -> Outcome {
+pub(super) async fn probe(visit: &Visit, draft: &EditedWorkflow) -> Outcome {
     let Some(Value::Object(mut workflow)) = source_workflow(&draft.file) else { return Outcome::invalid("run") };
     workflow.shift_remove("output");
     submit(visit, workflow.into(), json!({})).await
 }
 
 /// Stores a new secret for the namespace of `draft`. It never replaces one.
-pub(super) async fn store_account(visit: &Visit, draft: &Draft, account: &Account) -> Result<(), Error> {
+pub(super) async fn store_account(visit: &Visit, draft: &EditedWorkflow, account: &Account) -> Result<(), Error> {
     let Account { name, server, user, password } = account;
     let is_complete = [name, server, user, password].iter().all(|value| !value.is_empty());
     let Some(workflow) = draft.name.as_ref().filter(|_| is_complete) else {

@@ -13,7 +13,7 @@ use maud::{Html, html};
 use serde_json::Value;
 
 use self::arrivals::Arrivals;
-use super::draft::Draft;
+use super::draft::EditedWorkflow;
 use super::field::Context;
 use super::{summary, templates};
 use crate::manage::schedules::words;
@@ -61,7 +61,7 @@ const CALLERS: [(&str, &str); 14] = [
 ];
 
 impl Kind {
-    fn of(draft: &Draft) -> &'static Self {
+    fn of(draft: &EditedWorkflow) -> &'static Self {
         KINDS.iter().find(|one| one.word == kind::of(&draft.file)).unwrap_or(&KINDS[0])
     }
 
@@ -71,7 +71,7 @@ impl Kind {
 }
 
 /// The card above the first task.
-pub(super) fn face(draft: &Draft) -> Face {
+pub(super) fn face(draft: &EditedWorkflow) -> Face {
     let kind = Kind::of(draft);
     let setting = |key: &str| draft.file.pointer(&format!("{START}/{}/{key}", kind.word)).and_then(Value::as_str);
     let summary = match kind.word {
@@ -98,7 +98,7 @@ pub(super) fn face(draft: &Draft) -> Face {
 }
 
 /// The times of the schedule, in words.
-pub(super) fn times(draft: &Draft) -> String {
+pub(super) fn times(draft: &EditedWorkflow) -> String {
     match draft.file.pointer(CRON).and_then(Value::as_str) {
         Some(cron) => words::cron(cron).unwrap_or_else(|| cron.to_owned()),
         None => draft.file["schedule"].to_string().replace(['{', '}', '"'], "").replace(':', " "),
@@ -106,7 +106,7 @@ pub(super) fn times(draft: &Draft) -> String {
 }
 
 /// The path at which the webhook or the form is served.
-fn path(draft: &Draft) -> Option<String> {
+fn path(draft: &EditedWorkflow) -> Option<String> {
     match kind::of(&draft.file) {
         "webhook" => Some(format!("/hooks/{}", draft.start_name()?)),
         "form" => Some(format!("/forms/{}", draft.start_name()?)),
@@ -115,7 +115,7 @@ fn path(draft: &Draft) -> Option<String> {
 }
 
 /// Completes an `address` that is only a path, if this page's node serves it.
-pub(super) fn whole_address(visit: &Visit, draft: &Draft, address: &str) -> String {
+pub(super) fn whole_address(visit: &Visit, draft: &EditedWorkflow, address: &str) -> String {
     let is_served_here = address.starts_with('/') && !visit.base().may_be_relayed() && draft.site().is_none();
     if is_served_here { format!("{}{address}", visit.base()) } else { address.to_owned() }
 }
@@ -224,7 +224,7 @@ fn mail_account(context: &Context<'_>, field: &Field) -> Html {
 }
 
 /// The address of the start, and the state of its trigger or queue.
-fn status(visit: &Visit, draft: &Draft, arrivals: &Arrivals) -> Html {
+fn status(visit: &Visit, draft: &EditedWorkflow, arrivals: &Arrivals) -> Html {
     let Some(name) = draft.start_name() else { return html! {} };
     let trigger = arrivals.trigger.as_ref();
     let address = trigger.and_then(fleet_operations::workflows::start::address).or_else(|| path(draft));

@@ -3,15 +3,16 @@
 //! A list that the visitor may not read, or that is not available now, is never shown as empty. The name is then typed.
 
 use fleet_editor::form::{Control, Field, secrets as references};
-use fleet_operations::views::Secret;
-use fleet_operations::views::connection::Connection;
-use fleet_operations::{Nothing, connections, secrets};
+use fleet_operations::secrets::connections;
+use fleet_operations::secrets::connections::views::Connection;
+use fleet_operations::secrets::views::Secret;
+use fleet_operations::{Nothing, secrets};
 use fleet_workflow::connector::HTTP;
 use fleet_workflow::dsl::call::connection::CONNECTED_SERVERS;
 use fleet_workflow::validate::credential::is_credential;
 use maud::{Html, html};
 
-use super::draft::Draft;
+use super::draft::EditedWorkflow;
 use crate::action::{self, Look};
 use crate::manage::new_connection;
 use crate::parts::text;
@@ -33,7 +34,7 @@ pub(super) struct Offer {
 }
 
 impl Stored {
-    pub(super) async fn read(visit: &Visit, draft: &Draft) -> Self {
+    pub(super) async fn read(visit: &Visit, draft: &EditedWorkflow) -> Self {
         let namespace = draft.name.as_ref().map(|name| name.namespace.clone()).unwrap_or_default();
         let is_open = |secret: &Secret| secret.namespaces.iter().any(|name| name == "*" || *name == namespace);
         let (connections, secrets) = futures_util::future::join(
@@ -98,7 +99,7 @@ impl Stored {
     }
 
     /// Whether `field` is the empty sender of a mail whose connection has no user in its place.
-    pub(super) fn lacks_sender(&self, draft: &Draft, field: &Field) -> bool {
+    pub(super) fn lacks_sender(&self, draft: &EditedWorkflow, field: &Field) -> bool {
         let Some(task) = draft.file.pointer(&draft.request.selected) else { return false };
         let mail = match field.pointer.as_str() {
             "/with/from" if task["call"] == "email.send" => &task["with"],

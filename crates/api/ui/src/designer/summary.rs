@@ -8,7 +8,7 @@ use fleet_editor::catalog;
 use fleet_workflow::Severity;
 use serde_json::Value;
 
-use super::draft::Draft;
+use super::draft::EditedWorkflow;
 use crate::parts::text;
 
 /// The arguments that tell calls apart, the most telling first.
@@ -28,7 +28,7 @@ const VALUES: [&str; 10] = [
 const SECRET_BYTES_MIN: usize = 20;
 
 /// The card of the task at `pointer`.
-pub(super) fn face(draft: &Draft, pointer: &str) -> Face {
+pub(super) fn face(draft: &EditedWorkflow, pointer: &str) -> Face {
     let task = draft.file.pointer(pointer).unwrap_or(&Value::Null);
     let look = catalog::look(task);
     let summary = match task["if"].as_str() {
@@ -43,7 +43,7 @@ pub(super) fn face(draft: &Draft, pointer: &str) -> Face {
 }
 
 /// Shows the first error of the task at `pointer` in place of its summary. The errors outside all tasks have an empty pointer.
-pub(super) fn with_error(face: Face, draft: &Draft, pointer: &str) -> Face {
+pub(super) fn with_error(face: Face, draft: &EditedWorkflow, pointer: &str) -> Face {
     let is_inside = |inner: &str, outer: &str| {
         inner.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     };

@@ -5,7 +5,7 @@ use fleet_editor::{OutlinedTask, blocks, catalog};
 use maud::{Html, html};
 
 use super::adding;
-use super::draft::Draft;
+use super::draft::EditedWorkflow;
 use super::field::Context;
 use crate::manual;
 use crate::parts::text;
@@ -66,7 +66,7 @@ pub(super) fn form(context: &Context<'_>, fields: &[Field], may_run: bool) -> Ht
 }
 
 /// The kind of the task, and the link to its part of the manual.
-fn heading(draft: &Draft, task: &OutlinedTask) -> Html {
+fn heading(draft: &EditedWorkflow, task: &OutlinedTask) -> Html {
     let written = draft.file.pointer(&task.pointer).unwrap_or(&serde_json::Value::Null);
     let look = catalog::look(written);
     html! {
@@ -89,7 +89,7 @@ fn keep_result(fields: &[Field], keeping: &str) -> Html {
     }
 }
 
-fn retries(draft: &Draft, task: &OutlinedTask) -> Html {
+fn retries(draft: &EditedWorkflow, task: &OutlinedTask) -> Html {
     let Some(current) = blocks::retries(&draft.request.source, &task.pointer) else { return html! {} };
     html! {
         div.field #retries-box {
@@ -104,7 +104,7 @@ fn retries(draft: &Draft, task: &OutlinedTask) -> Html {
     }
 }
 
-fn going_on(draft: &Draft, task: &OutlinedTask) -> Html {
+fn going_on(draft: &EditedWorkflow, task: &OutlinedTask) -> Html {
     let Some(goes_on) = blocks::loops::goes_on(&draft.request.source, &task.pointer) else { return html! {} };
     html! {
         div.field #go-on-box {

@@ -7,15 +7,16 @@ use fleet_diagram::Canvas;
 use fleet_editor::form::{self, Field};
 use fleet_editor::{dry_run, palette};
 use fleet_http_server::Base;
-use fleet_operations::jobs::SUBMIT;
-use fleet_operations::views::{Job, Workflow};
+use fleet_operations::jobs::views::Job;
+use fleet_operations::submission::SUBMIT;
+use fleet_operations::workflows::views::Workflow;
 use fleet_workflow::{Problem, Severity};
 use maud::{Html, html};
 use serde::Serialize;
 use serde_json::json;
 
 use super::data::{self, Data};
-use super::draft::{Draft, Origin};
+use super::draft::{EditedWorkflow, Origin};
 use super::field::Context;
 use super::preview::{Preview, Results};
 use super::publish::Outcome;
@@ -79,7 +80,7 @@ impl View {
     }
 
     /// The members that depend only on the text.
-    fn of_draft(draft: &Draft) -> Self {
+    fn of_draft(draft: &EditedWorkflow) -> Self {
         let request = &draft.request;
         let errors = draft.problems.iter().filter(|problem| problem.severity == Severity::Error);
         Self {
@@ -96,7 +97,7 @@ impl View {
         }
     }
 
-    pub(super) fn new(visit: &Visit, draft: &Draft, facts: Facts) -> Self {
+    pub(super) fn new(visit: &Visit, draft: &EditedWorkflow, facts: Facts) -> Self {
         let request = &draft.request;
         let mut view = Self {
             data: facts.data,
@@ -154,7 +155,7 @@ impl View {
     }
 
     /// The selected run. A new dry run takes missing input and samples from the job that was selected before.
-    fn run(&mut self, draft: &Draft, job: Result<Data, Error>, now_ms: u64) -> Result<Data, String> {
+    fn run(&mut self, draft: &EditedWorkflow, job: Result<Data, Error>, now_ms: u64) -> Result<Data, String> {
         let mut input = draft.input.clone();
         if let (Some(Command::Run | Command::RunTask), Origin::Example, Ok(example)) =
             (&draft.request.command, draft.origin, &input)
@@ -191,7 +192,7 @@ impl View {
 }
 
 /// Why the selected run has skipped the selected task.
-fn skip(draft: &Draft, data: &Data) -> Html {
+fn skip(draft: &EditedWorkflow, data: &Data) -> Html {
     let reason = draft.selected().and_then(|task| data.task(&task.pointer, &task.name)?.skipped.as_ref());
     html! { @if let Some(reason) = reason { p { "Skipped: " (text::message(reason)) } } }
 }
@@ -217,7 +218,7 @@ fn completions(fields: &[Field], preview: &Preview) -> Html {
     html! { (json!({ "keys": keys, "calls": calls, "paths": preview.paths() })) }
 }
 
-fn title(draft: &Draft) -> Html {
+fn title(draft: &EditedWorkflow) -> Html {
     let errors = draft.problems.iter().filter(|problem| problem.severity == Severity::Error).count();
     html! {
         h1 { @if let Some(name) = &draft.name { (text::name(&format!("{name}:{}", name.version))) } @else { "Designer" } }

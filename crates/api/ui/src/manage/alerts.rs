@@ -1,9 +1,8 @@
 //! The page of alerts, with silences, receivers and rules; and the notices that other pages show.
 
 use fleet_core::Error;
-use fleet_operations::views::alert::{Alert, AlertRule, Announcement, Receiver, Silence};
-use fleet_operations::views::states::{AlertSeverity, AlertState};
-use fleet_operations::views::time_ms;
+use fleet_operations::alerts::views::{Alert, AlertRule, AlertSeverity, AlertState, Announcement, Receiver, Silence};
+use fleet_operations::output::time_ms;
 use fleet_operations::{Nothing, alerts};
 use maud::{Html, html};
 use serde_json::{Map, json};

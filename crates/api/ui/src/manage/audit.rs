@@ -1,8 +1,8 @@
 //! The audit log, the newest entry first, and its verification.
 
 use fleet_core::Error;
-use fleet_operations::audit;
-use fleet_operations::views::{AuditCopies, AuditEntry};
+use fleet_operations::accounts::audit;
+use fleet_operations::accounts::audit::views::{AuditCopies, AuditEntry};
 use maud::{Html, html};
 use serde_json::json;
 

@@ -1,10 +1,10 @@
 //! The backups of a site: their age, verification and failures, their plan, and the release of a restored site.
 
 use fleet_core::Error;
-use fleet_operations::views::backup::BackupPlan;
-use fleet_operations::views::states::BackupState;
-use fleet_operations::views::{Backup, BackupReport, Backups, Restore, size, time_ms};
-use fleet_operations::{Nothing, backups};
+use fleet_operations::backup::views::{Backup, BackupPlan, BackupReport, BackupState, Backups, Restore};
+use fleet_operations::output::time_ms;
+use fleet_operations::{Nothing, backup};
+use fleet_protocol::text::size;
 use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
@@ -18,33 +18,33 @@ use crate::visit::Visit;
 
 const CREATE: Action = Action {
     prepare: |input| drop(input.insert("wait".to_owned(), json!(false))),
-    ..Action::new("backup_create", &backups::CREATE, ["Back up now", "Back up the site", "The backup has started"])
+    ..Action::new("backup_create", &backup::CREATE, ["Back up now", "Back up the site", "The backup has started"])
 };
 const DRILL: Action = Action {
     fixable: &["backup"],
     ..Action::new(
         "backup_drill",
-        &Show(backups::DRILL, report),
+        &Show(backup::DRILL, report),
         ["Drill", "Try a restore", "The backup can be restored"],
     )
 };
 const RELEASE: Action = Action {
     reversal: Reversal::Final("Unfinished jobs continue. Their steps that ran after the backup run again."),
-    ..Action::new("backup_release", &backups::RELEASE, ["Release the site", "Release the site", "The site is released"])
+    ..Action::new("backup_release", &backup::RELEASE, ["Release the site", "Release the site", "The site is released"])
 };
 const SET_PLAN: Action = Action {
     fields: &["to", "schedule", "zone", "keep", "passphrase", "repeated"],
     more_fields: &["accessKeyId", "secretAccessKey", "region", "endpointUrl", "encrypt", "deleteOld"],
     keywords: plan_keywords,
-    current: Some(&Current(backups::PLAN, |plan, _| if plan.is_stored() { without_access(&plan) } else { new_plan() })),
+    current: Some(&Current(backup::PLAN, |plan, _| if plan.is_stored() { without_access(&plan) } else { new_plan() })),
     prepare: complete_plan,
-    ..Action::new("backup_plan_set", &backups::PLAN_SET, ["Change", "Save the backup plan", "The backup plan is saved"])
+    ..Action::new("backup_plan_set", &backup::PLAN_SET, ["Change", "Save the backup plan", "The backup plan is saved"])
 };
 const DELETE_PLAN: Action = Action {
     reversal: Reversal::Final("The site forgets this plan and its passphrase. The archives stay."),
     ..Action::new(
         "backup_plan_delete",
-        &backups::PLAN_DELETE,
+        &backup::PLAN_DELETE,
         ["Delete the stored plan", "Delete the backup plan", "The backup plan is deleted"],
     )
 };
@@ -89,7 +89,7 @@ fn complete_plan(input: &mut Map<String, Value>) {
 }
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
-    let found = visit.read(backups::LIST, Nothing {}).await?;
+    let found = visit.read(backup::LIST, Nothing {}).await?;
     let rows = &found.backups;
     // Changes need a node of the site itself.
     let can_act = !visit.is_elsewhere() && found.place.is_some();

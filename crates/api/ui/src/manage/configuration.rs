@@ -1,9 +1,9 @@
 //! The settings of a node, and the differences among the nodes of a site.
 
 use fleet_core::Error;
+use fleet_operations::diagnostics::views::{Config, ConfigChanges, ConfigDiff, ConfigEntry};
 use fleet_operations::diagnostics::{self, Compared, Shown};
 use fleet_operations::input::Text;
-use fleet_operations::views::diagnostics::{Config, ConfigChanges, ConfigDiff, ConfigEntry};
 use maud::{Html, html};
 use serde::Serialize;
 use serde_json::{Value, json};

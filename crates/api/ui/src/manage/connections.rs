@@ -3,8 +3,9 @@
 //! The provider sends the browser back with `GET`. That page only offers a button, so opening a link changes nothing.
 
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::connection::{Connection, ConnectionTest, Connector, SignInPage};
-use fleet_operations::{Nothing, connections};
+use fleet_operations::Nothing;
+use fleet_operations::secrets::connections;
+use fleet_operations::secrets::connections::views::{Connection, ConnectionTest, Connector, SignInPage};
 use maud::{Html, html};
 use serde_json::{Map, Value, json};
 

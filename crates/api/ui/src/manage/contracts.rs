@@ -3,9 +3,9 @@
 use fleet_contracts::bundle;
 use fleet_core::Error;
 use fleet_operations::Nothing;
-use fleet_operations::contracts::{self, Which};
 use fleet_operations::input::Text;
-use fleet_operations::views::contract::Contract;
+use fleet_operations::schemas::views::Contract;
+use fleet_operations::schemas::{self, Which};
 use maud::{Html, html};
 use serde_json::{Value, json};
 
@@ -17,11 +17,11 @@ use crate::visit::Visit;
 type Own = (&'static String, &'static Value);
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
-    let published = visit.read(contracts::LIST, Nothing {}).await?.contracts;
+    let published = visit.read(schemas::LIST, Nothing {}).await?.contracts;
     let (name, version) = (visit.query("name"), visit.query("version"));
     let selected = match (Text::optional(name).zip(Text::optional(version)), bundle::schemas().get(name)) {
         (Some((name, version)), _) => {
-            let one = visit.read(contracts::GET, Which { name, version }).await?;
+            let one = visit.read(schemas::GET, Which { name, version }).await?;
             let schema =
                 one.json_schema.as_deref().and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
             shown(&visit, &format!("{}@{}", one.name, one.version), &schema, &one.breaking_changes)

@@ -1,7 +1,7 @@
 //! The jobs that failed after all retries, and about which nobody has decided yet.
 
 use fleet_core::Error;
-use fleet_operations::views::{Job, Jobs};
+use fleet_operations::jobs::views::{Job, Jobs};
 use maud::html;
 use serde_json::{Map, Value, json};
 

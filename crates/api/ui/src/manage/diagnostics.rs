@@ -2,8 +2,8 @@
 
 use fleet_core::Error;
 use fleet_operations::Nothing;
+use fleet_operations::diagnostics::support::{CHECKLISTS, bundle_archive};
 use fleet_operations::diagnostics::{CHECKLIST, Named, SUPPORT_BUNDLE};
-use fleet_operations::support::{CHECKLISTS, bundle_archive};
 use maud::html;
 
 use super::only_here;

@@ -2,8 +2,8 @@
 
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::Declaration;
-use fleet_operations::folders::{self, Selection};
-use fleet_operations::views::folder::FolderReport;
+use fleet_operations::workflows::folders::views::FolderReport;
+use fleet_operations::workflows::folders::{self, Selection};
 use futures_util::future::BoxFuture;
 use maud::{Html, html};
 use serde_json::{Map, Value, json};

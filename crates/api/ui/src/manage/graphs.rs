@@ -5,10 +5,11 @@ mod drawing;
 use fleet_contracts::graph::GraphScope;
 use fleet_core::Error;
 use fleet_operations::Nothing;
+use fleet_operations::graphs::views::{Graph, GraphCommit, GraphSample, GraphTag};
 use fleet_operations::graphs::{self, Log, OneCommit, Sampling, Version, Which};
 use fleet_operations::input::Text;
-use fleet_operations::views::graph::{Graph, GraphCommit, GraphSample, GraphTag};
-use fleet_operations::views::{size, time_ms};
+use fleet_operations::output::time_ms;
+use fleet_protocol::text::size;
 use maud::{Html, html};
 use serde_json::json;
 

@@ -1,11 +1,10 @@
 //! The list of incidents, and the page of one.
 
 use fleet_core::Error;
-use fleet_operations::incidents;
+use fleet_operations::alerts::incidents;
+use fleet_operations::alerts::incidents::views::{Incident, IncidentEntry, IncidentState};
 use fleet_operations::input::Text;
-use fleet_operations::views::incident::{Incident, IncidentEntry};
-use fleet_operations::views::states::IncidentState;
-use fleet_operations::views::time_ms;
+use fleet_operations::output::time_ms;
 use maud::{Html, html};
 use serde_json::{Value, json};
 

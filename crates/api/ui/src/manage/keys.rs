@@ -1,9 +1,10 @@
 //! The API keys of the site.
 
 use fleet_core::Error;
-use fleet_operations::views::states::KeyState;
-use fleet_operations::views::{CreatedKey, Key, time_ms};
-use fleet_operations::{Nothing, keys};
+use fleet_operations::Nothing;
+use fleet_operations::accounts::keys;
+use fleet_operations::accounts::views::{CreatedKey, Key, KeyState};
+use fleet_operations::output::time_ms;
 use maud::{Html, html};
 use serde_json::json;
 

@@ -2,12 +2,12 @@
 
 use fleet_core::Error;
 use fleet_journal::code_path::task_of_turn;
-use fleet_operations::filter::Conditions;
 use fleet_operations::input::Text;
+use fleet_operations::jobs::filter::Conditions;
+use fleet_operations::jobs::views::Job;
 use fleet_operations::jobs::{self as operations, LIST, LOGS, Which};
-use fleet_operations::views::job::Job;
-use fleet_operations::views::states::SiteState;
-use fleet_operations::views::time_ms;
+use fleet_operations::members::sites::views::SiteState;
+use fleet_operations::output::time_ms;
 use futures_util::{StreamExt, stream};
 use maud::{Html, html};
 
@@ -106,7 +106,7 @@ async fn card(visit: Visit, job: Job) -> Html {
 
 #[cfg(test)]
 mod tests {
-    use fleet_operations::views::LogChunk;
+    use fleet_operations::jobs::views::LogChunk;
 
     use super::*;
 

@@ -1,10 +1,9 @@
 //! The page for maintenance: the pauses of all sites, the nodes of one with their stores, and the banner of a pause.
 
 use fleet_core::Error;
-use fleet_operations::views::maintenance::{NodeVersion, Pause, Store};
-use fleet_operations::views::size;
-use fleet_operations::views::states::PauseState;
+use fleet_operations::maintenance::views::{NodeVersion, Pause, PauseState, Store};
 use fleet_operations::{Nothing, maintenance};
+use fleet_protocol::text::size;
 use maud::{Html, html};
 use serde_json::json;
 

@@ -5,12 +5,13 @@ mod reports;
 mod streams;
 
 use fleet_core::Error;
+use fleet_operations::checks::views::{Check, CheckResult, HealthStatus};
+use fleet_operations::members::sites::views::SiteState;
+use fleet_operations::monitor::views::NodeHealth;
+use fleet_operations::monitor::views::reports::percent;
 use fleet_operations::monitor::{HEALTH, Nodes, PERF, REPORT, SECURITY, STREAMS};
-use fleet_operations::views::monitor::NodeHealth;
-use fleet_operations::views::report::percent;
-use fleet_operations::views::states::{CheckResult, HealthStatus, SiteState};
-use fleet_operations::views::{Check, size};
 use fleet_operations::{Declaration, Nothing, Operation};
+use fleet_protocol::text::size;
 use maud::{Html, html};
 use serde_json::json;
 

@@ -2,8 +2,8 @@
 
 use fleet_core::Error;
 use fleet_operations::input::Text;
-use fleet_operations::node_logs::{self, Conditions, LOGS};
-use fleet_operations::views::{LogArchives, NodeLogLine, NodeLogSource};
+use fleet_operations::logs::views::{LogArchives, NodeLogLine, NodeLogSource};
+use fleet_operations::logs::{self as node_logs, Conditions, LOGS};
 use maud::{Html, html};
 use serde_json::json;
 

@@ -1,11 +1,11 @@
 //! The list of nodes, and the page of one.
 
 use fleet_core::Error;
-use fleet_operations::filter::Conditions;
+use fleet_operations::jobs::filter::Conditions;
+use fleet_operations::members::nodes;
+use fleet_operations::members::nodes::views::{Node, NodeState};
 use fleet_operations::shortlist::{Shortlist, problems_first};
-use fleet_operations::views::Node;
-use fleet_operations::views::states::NodeState;
-use fleet_operations::{jobs, monitor, nodes};
+use fleet_operations::{jobs, monitor};
 use maud::{Html, html};
 use serde_json::json;
 

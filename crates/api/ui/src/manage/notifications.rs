@@ -1,9 +1,9 @@
 //! Who is notified when jobs fail: the card of a workflow, queue or schedule, and the table of all.
 
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::notifications::{self, Listing, Rule};
-use fleet_operations::receivers::CREATE;
-use fleet_operations::views::alert::{FailureRule, FailureRules, Receiver};
+use fleet_operations::alerts::notifications::{self, Listing, Rule};
+use fleet_operations::alerts::receivers::CREATE;
+use fleet_operations::alerts::views::{FailureRule, FailureRules, Receiver};
 use fleet_operations::{Declaration, alerts};
 use futures_util::future::BoxFuture;
 use maud::{Html, html};

@@ -9,10 +9,12 @@ use std::collections::BTreeMap;
 
 use fleet_core::{Error, Timestamp};
 use fleet_operations::Nothing;
-use fleet_operations::filter::Conditions;
 use fleet_operations::input::{Moment, Text};
+use fleet_operations::jobs::filter::Conditions;
+use fleet_operations::jobs::views::{Job, Jobs};
+use fleet_operations::output::time_ms;
+use fleet_operations::queues::views::Queue;
 use fleet_operations::queues::{self, Rules, Which};
-use fleet_operations::views::{Job, Jobs, Queue, time_ms};
 use maud::{Html, html};
 use serde_json::{Value, json};
 

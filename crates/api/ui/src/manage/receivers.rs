@@ -1,7 +1,8 @@
 //! The receivers of notifications, and a form for each of their types.
 
-use fleet_operations::views::alert::{Receiver, TestedReceivers};
-use fleet_operations::{alerts, receivers};
+use fleet_operations::alerts;
+use fleet_operations::alerts::receivers;
+use fleet_operations::alerts::views::{Receiver, TestedReceivers};
 use maud::{Html, html};
 use serde_json::{Map, Value, json};
 

@@ -4,9 +4,10 @@ mod actions;
 pub(crate) mod words;
 
 use fleet_core::Error;
+use fleet_operations::jobs::states::JobState;
+use fleet_operations::output::time_ms;
+use fleet_operations::schedules::views::{Schedule, Ticks};
 use fleet_operations::schedules::{self, Preview, Which};
-use fleet_operations::views::states::JobState;
-use fleet_operations::views::{Schedule, Ticks, time_ms};
 use maud::{Html, html};
 use serde_json::{Value, json};
 

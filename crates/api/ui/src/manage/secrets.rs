@@ -1,7 +1,7 @@
 //! The secrets that the site stores.
 
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::Secret;
+use fleet_operations::secrets::views::Secret;
 use fleet_operations::{Declaration, Nothing, secrets};
 use futures_util::future::BoxFuture;
 use maud::{Html, html};

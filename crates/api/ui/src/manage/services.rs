@@ -5,9 +5,10 @@ mod charts;
 pub(super) mod one;
 
 use fleet_core::Error;
-use fleet_operations::views::states::{BreakerState, DeploymentStatus, RolloutStage, ServiceStatus};
-use fleet_operations::views::{Breaker, Service};
-use fleet_operations::{Nothing, breakers, services};
+use fleet_operations::services::breakers;
+use fleet_operations::services::states::{BreakerState, DeploymentStatus, RolloutStage, ServiceStatus};
+use fleet_operations::services::views::{Breaker, Service};
+use fleet_operations::{Nothing, services};
 use maud::{Html, html};
 use serde_json::json;
 

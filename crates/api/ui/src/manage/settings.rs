@@ -3,8 +3,15 @@
 mod actions;
 
 use fleet_core::Error;
-use fleet_operations::views::{Caller, Grant, Policy, Subscription, Token, time_ms};
-use fleet_operations::{Declaration, Nothing, Operation, events, grants, keys, policies, tokens, users};
+use fleet_operations::accounts::grants::views::Grant;
+use fleet_operations::accounts::policies::views::Policy;
+use fleet_operations::accounts::views::Caller;
+use fleet_operations::accounts::{grants, keys, policies, users};
+use fleet_operations::events::views::Subscription;
+use fleet_operations::members::tokens;
+use fleet_operations::members::tokens::views::Token;
+use fleet_operations::output::time_ms;
+use fleet_operations::{Declaration, Nothing, Operation, events};
 use fleet_protocol::scope::Scope;
 use maud::{Html, html};
 use serde::Serialize;

@@ -6,12 +6,13 @@ mod outbox;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::checks::DOCTOR;
+use fleet_operations::members::nodes::views::Node;
+use fleet_operations::members::sites::views::{Site, SiteState};
+use fleet_operations::members::sites::{LIST, RECOVER};
+use fleet_operations::members::status::STATUS;
+use fleet_operations::members::{nodes, tokens};
 use fleet_operations::shortlist::Shortlist;
-use fleet_operations::sites::{LIST, RECOVER};
-use fleet_operations::status::{DOCTOR, STATUS};
-use fleet_operations::views::states::SiteState;
-use fleet_operations::views::{Node, Site};
-use fleet_operations::{nodes, tokens};
 use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
@@ -32,7 +33,7 @@ const REMOVE: Action = Action {
     ),
     ..Action::new(
         "site_remove",
-        &Open(fleet_operations::sites::REMOVE, |_, _| Address::new("/sites")),
+        &Open(fleet_operations::members::sites::REMOVE, |_, _| Address::new("/sites")),
         ["Remove", "Remove the site", "The site is removed"],
     )
 };

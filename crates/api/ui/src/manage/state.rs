@@ -1,8 +1,8 @@
 //! The values that jobs share.
 
 use fleet_core::Error;
+use fleet_operations::state::views::StateEntry;
 use fleet_operations::state::{self, Selection};
-use fleet_operations::views::state_entry::StateEntry;
 use maud::html;
 use serde_json::json;
 

@@ -4,10 +4,10 @@ mod actions;
 
 use fleet_core::Error;
 use fleet_operations::Nothing;
+use fleet_operations::jobs::states::JobState;
+use fleet_operations::output::time_ms;
+use fleet_operations::triggers::views::{Delivery, Files, Form, Mailbox, Polling, Trigger, Webhook};
 use fleet_operations::triggers::{self, Settings, Which};
-use fleet_operations::views::states::JobState;
-use fleet_operations::views::trigger::{Delivery, Files, Form, Mailbox, Polling, Webhook};
-use fleet_operations::views::{Trigger, time_ms};
 use maud::{Html, html};
 use serde_json::json;
 

@@ -1,8 +1,9 @@
 //! The users and roles of the site.
 
 use fleet_core::Error;
-use fleet_operations::views::{ChangedUser, Role, User};
-use fleet_operations::{Nothing, users};
+use fleet_operations::Nothing;
+use fleet_operations::accounts::users;
+use fleet_operations::accounts::views::{ChangedUser, Role, User};
 use maud::{Html, html};
 use serde_json::{Value, json};
 

@@ -1,8 +1,8 @@
 //! The plain settings that jobs read.
 
 use fleet_core::Error;
-use fleet_operations::variables::{self, Selection};
-use fleet_operations::views::variable::Variable;
+use fleet_operations::state::variables::views::Variable;
+use fleet_operations::state::variables::{self, Selection};
 use maud::html;
 use serde_json::json;
 

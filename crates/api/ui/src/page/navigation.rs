@@ -1,9 +1,12 @@
 //! The navigation: a few areas with their pages, the visitor's name, the search, and the help about keys.
 
-use fleet_operations::views::states::SiteState;
+use fleet_operations::accounts::{audit, users};
+use fleet_operations::alerts::incidents;
+use fleet_operations::members::sites::views::SiteState;
+use fleet_operations::members::{nodes, sites, status};
 use fleet_operations::{
-    Declaration, alerts, approvals, audit, backups, contracts, diagnostics, graphs, incidents, jobs, maintenance,
-    monitor, nodes, queues, schedules, secrets, services, sites, state, status, triggers, users, workflows,
+    Declaration, alerts, approvals, backup, diagnostics, graphs, jobs, maintenance, monitor, queues, schedules,
+    schemas, secrets, services, state, submission, triggers, workflows,
 };
 use maud::{Html, html};
 
@@ -83,7 +86,7 @@ const AREAS: [Area; 9] = [
             ("/nodes", "Nodes", &nodes::LIST.declaration, "n"),
             ("/sites", "Sites", &sites::LIST.declaration, "i"),
             ("/maintenance", "Maintenance", &maintenance::STATUS.declaration, "m"),
-            ("/backups", "Backups", &backups::LIST.declaration, "b"),
+            ("/backups", "Backups", &backup::LIST.declaration, "b"),
             ("/configuration", "Configuration", &diagnostics::SHOW.declaration, "c"),
         ],
     },
@@ -93,7 +96,7 @@ const AREAS: [Area; 9] = [
         sections: &[
             ("/graph", "Graphs", &graphs::LIST.declaration, "f"),
             ("/state", "State", &state::LIST.declaration, "."),
-            ("/contracts", "Contracts", &contracts::LIST.declaration, "z"),
+            ("/contracts", "Contracts", &schemas::LIST.declaration, "z"),
         ],
     },
     Area {
@@ -101,10 +104,10 @@ const AREAS: [Area; 9] = [
         icon: "M2 5h12M2 11h12M6 3v4M10 9v4",
         sections: &[
             ("/settings", "Settings", &users::WHOAMI.declaration, ","),
-            ("/connections", "Connections", &fleet_operations::connections::LIST.declaration, "."),
+            ("/connections", "Connections", &fleet_operations::secrets::connections::LIST.declaration, "."),
             ("/secrets", "Secrets", &secrets::LIST.declaration, "x"),
-            ("/variables", "Variables", &fleet_operations::variables::LIST.declaration, "="),
-            ("/folder", "Export and apply", &fleet_operations::folders::EXPORT.declaration, ";"),
+            ("/variables", "Variables", &fleet_operations::state::variables::LIST.declaration, "="),
+            ("/folder", "Export and apply", &fleet_operations::workflows::folders::EXPORT.declaration, ";"),
             ("/audit", "Audit log", &audit::LIST.declaration, "u"),
         ],
     },
@@ -145,7 +148,7 @@ pub(super) async fn rail(visit: &Visit) -> Html {
     let (open, caller) = tokio::join!(Box::pin(for_visitor(visit)), Box::pin(visit.caller()));
     let (open, has_more) = open.unwrap_or_default();
     let badge = html! { @if !open.is_empty() || has_more { " " i { (open.len()) @if has_more { "+" } span.unseen { " open" } } } };
-    let is_approver = visit.may(&approvals::GRANT) && !visit.may(&jobs::SUBMIT) && !visit.may(&nodes::DRAIN);
+    let is_approver = visit.may(&approvals::GRANT) && !visit.may(&submission::SUBMIT) && !visit.may(&nodes::DRAIN);
     let (shown, none) = (AREAS.iter().take(if is_approver { APPROVER_AREAS } else { AREAS.len() }), html! {});
     let entries: Vec<_> =
         shown.map(|one| area(visit, one, if one.label == "Inbox" { &badge } else { &none })).collect();

@@ -1,11 +1,11 @@
 //! Charts of jobs: their number over time, and their durations.
 
 use fleet_core::Timestamp;
+use fleet_operations::jobs::states::JobState;
+use fleet_operations::jobs::views::Job;
+use fleet_operations::monitor::views::reports::{Report, ReportPeriod};
 use fleet_operations::monitor::{Kind, REPORT};
-use fleet_operations::views::job::Job;
-use fleet_operations::views::report::ReportPeriod;
-use fleet_operations::views::states::JobState;
-use fleet_operations::views::{Report, time_ms};
+use fleet_operations::output::time_ms;
 use fleet_protocol::check::JOB_COUNTS;
 use maud::{Html, html};
 

@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use fleet_operations::filter::Conditions;
-use fleet_operations::views::{Job, Jobs};
+use fleet_operations::jobs::filter::Conditions;
+use fleet_operations::jobs::views::{Job, Jobs};
 use maud::Html;
 use serde::Serialize;
 use serde_json::json;

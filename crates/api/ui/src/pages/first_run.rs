@@ -1,7 +1,9 @@
 //! What a fleet without jobs offers: example workflows, and how to add a machine.
 
-use fleet_operations::views::{CreatedToken, time_ms};
-use fleet_operations::{jobs, tokens};
+use fleet_operations::members::tokens;
+use fleet_operations::members::tokens::views::CreatedToken;
+use fleet_operations::output::time_ms;
+use fleet_operations::submission;
 use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
@@ -41,7 +43,7 @@ const RUN_EXAMPLE: Action = Action {
     prepare: example,
     ..Action::new(
         "example",
-        &Open(jobs::SUBMIT, |visit, job| visit.to("/jobs").below(&job.job_id)),
+        &Open(submission::SUBMIT, |visit, job| visit.to("/jobs").below(&job.job_id)),
         ["Run", "Run the example", "The job is submitted"],
     )
 };

@@ -3,10 +3,12 @@
 mod bulk;
 
 use fleet_core::{Error, ErrorKind, Timestamp};
-use fleet_operations::changes::CHANGE;
-use fleet_operations::filter::Conditions;
+use fleet_operations::jobs::filter::Conditions;
+use fleet_operations::jobs::views::{Job, Jobs};
 use fleet_operations::jobs::{self, LIST};
-use fleet_operations::views::{Job, Jobs, time_ms};
+use fleet_operations::output::time_ms;
+use fleet_operations::retries::changes::CHANGE;
+use fleet_operations::submission;
 use maud::{Html, html};
 use serde_json::{Map, Value, json};
 
@@ -187,7 +189,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     }
     let table = selectable(&visit, table(&visit).next(next.as_deref()).empty(empty));
     let buttons = html! {
-        @if visit.may(&jobs::SUBMIT) && !jobs.is_empty() { a.button.main href=(visit.to("/workflows")) { "Run a workflow" } }
+        @if visit.may(&submission::SUBMIT) && !jobs.is_empty() { a.button.main href=(visit.to("/workflows")) { "Run a workflow" } }
     };
     let content = html! {
         (parts::heading("Jobs", html! {}, buttons))

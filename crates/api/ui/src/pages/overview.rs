@@ -3,12 +3,19 @@
 use std::time::Duration;
 
 use fleet_core::Error;
-use fleet_operations::filter::Conditions;
-use fleet_operations::jobs::SUBMIT;
+use fleet_operations::approvals::views::Approval;
+use fleet_operations::checks::views::CheckResult;
+use fleet_operations::jobs::filter::Conditions;
+use fleet_operations::jobs::states::JobState;
+use fleet_operations::jobs::views::Jobs;
+use fleet_operations::members::nodes;
+use fleet_operations::members::sites::views::{Site, SiteState};
+use fleet_operations::members::status::views::Status;
+use fleet_operations::output::time_ms;
+use fleet_operations::retries::changes;
+use fleet_operations::schedules::views::Schedule;
 use fleet_operations::shortlist::problems_first;
-use fleet_operations::views::states::{CheckResult, JobState, SiteState};
-use fleet_operations::views::{Approval, Jobs, Schedule, Site, Status, time_ms};
-use fleet_operations::{changes, nodes};
+use fleet_operations::submission::SUBMIT;
 use fleet_protocol::methods::Method;
 use futures_util::future::join_all;
 use maud::{Html, html};

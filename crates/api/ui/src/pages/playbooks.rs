@@ -1,7 +1,8 @@
 //! The playbooks that come with Fleet, as cards on the page of workflows.
 
-use fleet_operations::views::workflow::DeployedWorkflows;
-use fleet_operations::{nodes, workflows};
+use fleet_operations::members::nodes;
+use fleet_operations::workflows;
+use fleet_operations::workflows::views::DeployedWorkflows;
 use maud::{Html, html};
 use serde_json::{Map, Value, json};
 

@@ -1,8 +1,8 @@
 //! One search for jobs, workflows, queues, schedules and pages. Ctrl-K shows its results in a dialog.
 
 use fleet_core::Error;
-use fleet_operations::filter::Conditions;
 use fleet_operations::input::Text;
+use fleet_operations::jobs::filter::Conditions;
 use fleet_operations::workflows;
 use maud::{Html, html};
 

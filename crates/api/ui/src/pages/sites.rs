@@ -1,7 +1,7 @@
 //! Sites as cards, with their nodes as tiles.
 
-use fleet_operations::views::states::{NodeState, SiteState};
-use fleet_operations::views::{Node, Site};
+use fleet_operations::members::nodes::views::{Node, NodeState};
+use fleet_operations::members::sites::views::{Site, SiteState};
 use maud::{Html, html};
 
 use crate::address::Address;

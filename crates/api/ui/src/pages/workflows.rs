@@ -5,10 +5,13 @@ mod titles;
 use std::collections::BTreeMap;
 
 use fleet_core::Error;
-use fleet_operations::jobs::SUBMIT;
-use fleet_operations::views::states::JobState;
-use fleet_operations::views::{Report, Schedule, Workflow};
-use fleet_operations::workflows::{self, List, without_version};
+use fleet_operations::jobs::states::JobState;
+use fleet_operations::monitor::views::reports::Report;
+use fleet_operations::schedules::views::Schedule;
+use fleet_operations::submission::SUBMIT;
+use fleet_operations::workflow_names::without_version;
+use fleet_operations::workflows::views::Workflow;
+use fleet_operations::workflows::{self, List};
 use maud::html;
 use serde::Serialize;
 use serde_json::json;

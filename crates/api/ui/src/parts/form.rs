@@ -56,7 +56,7 @@ impl<'a> Form<'a> {
     /// # Errors
     /// `InvalidInput` with the label of the wrong field.
     pub(crate) fn read(&self, filled: &Filled) -> Result<Value, Error> {
-        self.root.read(filled).map_err(|message| Error::new(ErrorKind::InvalidInput, message))
+        self.root.read(filled).map_err(|error| Error::new(ErrorKind::InvalidInput, error.to_string()))
     }
 
     /// The members whose fields are valid. A new form has required fields that are still empty.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use fleet_diagram::{Canvas, Graph, Mark, View};
-use fleet_operations::views::{Job, Task};
+use fleet_operations::jobs::views::{Job, Task};
 use fleet_workflow::Problem;
 use maud::{Html, html};
 

@@ -2,7 +2,7 @@
 
 mod rows;
 
-use fleet_operations::views::time_ms;
+use fleet_operations::output::time_ms;
 use maud::{Html, html};
 use serde::Serialize;
 use serde_json::Value;

@@ -10,14 +10,14 @@ use tonic::Status;
 use tonic::transport::Channel;
 
 use super::retry::{Failure, Next, Reach, Retries};
-use super::{FleetConnection, Shared, floor};
+use super::{EndpointPool, FleetConnection, floor};
 use crate::connect::{CONNECT_TIMEOUT, needs_credential};
 use crate::methods::Method;
 use crate::status::{error_of, is_from_fleet};
 
 /// The attempts of one call.
 pub(super) struct Attempts<'a> {
-    shared: &'a Shared,
+    shared: &'a EndpointPool,
     retries: Retries,
     deadline: Instant,
     try_timeout: Duration,
@@ -39,8 +39,8 @@ impl<'a> Attempts<'a> {
             retries.first().ok_or_else(|| Error::new(ErrorKind::InvalidInput, "the client has no endpoint"))?;
         let (deadline, try_timeout) = (Instant::now() + client.deadline, client.try_timeout);
         let is_mutating = method.rules().is_mutating;
-        let is_patient = !is_mutating && !client.read_patience.is_zero();
-        let extended_deadline = deadline.checked_add(client.read_patience).filter(|_| is_patient);
+        let may_extend = !is_mutating && !client.read_extension.is_zero();
+        let extended_deadline = deadline.checked_add(client.read_extension).filter(|_| may_extend);
         Ok(Self { shared, retries, deadline, try_timeout, is_mutating, extended_deadline, address, last_reply: None })
     }
 
@@ -56,7 +56,7 @@ impl<'a> Attempts<'a> {
                 Err(error) => {
                     let cause = io_cause(&error);
                     if cause == Some(io::ErrorKind::TimedOut) {
-                        self.become_patient();
+                        self.extend_deadline();
                     }
                     let is_refused = cause == Some(io::ErrorKind::ConnectionRefused);
                     self.wait_for_next(if is_refused { Reach::Refused } else { Reach::NotSent }, error).await?;
@@ -78,13 +78,13 @@ impl<'a> Attempts<'a> {
             self.shared.forget(&self.address);
         }
         if error.kind == ErrorKind::DeadlineExceeded {
-            self.become_patient();
+            self.extend_deadline();
         }
         self.wait_for_next(Reach::Sent, error).await
     }
 
     /// Extends the time limits of a read, because a node is there but slow.
-    fn become_patient(&mut self) {
+    fn extend_deadline(&mut self) {
         let Some(extended) = self.extended_deadline else { return };
         self.deadline = extended;
 

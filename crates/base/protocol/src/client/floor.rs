@@ -55,4 +55,7 @@ pub(super) fn refusal(address: &str) -> Error {
         .with_next_step(
         "If its site has upgraded nodes, call one of them with `--endpoint`, and upgrade this one. Otherwise use the `fleetctl` of its \
          release until you have upgraded the site.")
+        .with_next_step_without_flags(
+        "If its site has upgraded nodes, call one of them, and upgrade this one. Otherwise use the `fleetctl` of its \
+         release until you have upgraded the site.")
 }

@@ -8,15 +8,15 @@ use tokio::time::Instant;
 /// The pause between two attempts where the site does not name one.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
-/// Repeats `attempt` while the site has no leader, for at most `patience`. Only for requests that are safe to repeat.
+/// Repeats `attempt` while the site has no leader, for at most `wait_max`. Only for requests that are safe to repeat.
 ///
 /// # Errors
 /// That of the last attempt.
-pub async fn until_led<Res, Attempt>(patience: Duration, attempt: impl Fn() -> Attempt) -> Result<Res, Error>
+pub async fn until_led<Res, Attempt>(wait_max: Duration, attempt: impl Fn() -> Attempt) -> Result<Res, Error>
 where
     Attempt: Future<Output = Result<Res, Error>>,
 {
-    let until = Instant::now() + patience;
+    let until = Instant::now() + wait_max;
     loop {
         let error = match attempt().await {
             Ok(response) => return Ok(response),

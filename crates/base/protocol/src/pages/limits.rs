@@ -7,14 +7,32 @@ pub const PAGE_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// Largest number of items per page.
 pub const PAGE_ITEMS_MAX: u32 = 1_000;
 
+/// Why a request names no page.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum PageError {
+    /// It asks for too many of these items.
+    #[error("a page has at most {PAGE_ITEMS_MAX} {0}")]
+    TooLong(&'static str),
+    /// No response has given this name to a page.
+    #[error("`{0}` is not a page")]
+    Unknown(String),
+}
+
+/// The message, for callers that only show it.
+impl From<PageError> for String {
+    fn from(error: PageError) -> Self {
+        error.to_string()
+    }
+}
+
 /// The number of items on a page for a request with this number. 0 means `default`.
 ///
 /// # Errors
-/// The error message if the requested number exceeds the limit.
-pub fn page_items(asked: u32, default: u32, what: &str) -> Result<usize, String> {
+/// If the requested number exceeds the limit.
+pub fn page_items(asked: u32, default: u32, what: &'static str) -> Result<usize, PageError> {
     let items = if asked == 0 { default } else { asked };
     if items > PAGE_ITEMS_MAX {
-        return Err(format!("a page has at most {PAGE_ITEMS_MAX} {what}"));
+        return Err(PageError::TooLong(what));
     }
     Ok(items as usize)
 }
@@ -22,11 +40,11 @@ pub fn page_items(asked: u32, default: u32, what: &str) -> Result<usize, String>
 /// The number after which the requested `page` begins. `None` for the first page, whose name is empty.
 ///
 /// # Errors
-/// The error message if `page` is not the name of a page.
-pub fn page_start(page: &str) -> Result<Option<u64>, String> {
+/// If `page` is not the name of a page.
+pub fn page_start(page: &str) -> Result<Option<u64>, PageError> {
     match page {
         "" => Ok(None),
-        page => page.parse().map(Some).map_err(|_| format!("`{page}` is not a page")),
+        page => page.parse().map(Some).map_err(|_| PageError::Unknown(page.to_owned())),
     }
 }
 

@@ -6,7 +6,8 @@ use tonic::Status;
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 
 /// Passes the bytes of each message on unchanged.
-pub(super) struct Encoded;
+#[derive(Clone, Copy, Debug)]
+pub struct Encoded;
 
 impl Codec for Encoded {
     type Encode = Bytes;

@@ -1,23 +1,28 @@
 //! The serving side of a gRPC method.
+//!
+//! The generated module `NAME_rpc` of each service describes its methods, such as `fleet_rpc::PUT_QUEUE`. A description has
+//! the types of the messages, so the compiler checks the handler of each method. No trait joins the methods of a service,
+//! because several features share the services `Fleet` and `Peer`.
 
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::task::{Context, Poll};
 
+use fleet_core::limits::{GRPC_MESSAGE_BYTES_MAX, PEER_MESSAGE_BYTES_MAX};
 use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
 use prost::Message;
 use prost::bytes::Bytes;
 use tonic::body::Body;
 use tonic::codec::Codec;
-use tonic::codegen::{StdError, http};
-use tonic::server::{Grpc, NamedService};
+use tonic::codegen::http;
+use tonic::server::Grpc;
 use tonic::{Request, Response, Status, Streaming};
 use tonic_prost::ProstCodec;
 use tower::service_fn;
 
-use super::Reply;
 use super::codec::{Encoded, decode, encode};
+use super::{Client, Reply};
+use crate::methods::Method;
 
 /// The messages that a streaming method returns.
 pub type Messages<Res> = BoxStream<'static, Result<Res, Status>>;
@@ -25,108 +30,103 @@ pub type Messages<Res> = BoxStream<'static, Result<Res, Status>>;
 /// The HTTP response to a call. A failure is a response with a gRPC status.
 pub type Responding = BoxFuture<'static, Result<http::Response<Body>, Infallible>>;
 
-/// A method of the trait of a service.
-type Handler<S, Req, Res> = for<'a> fn(&'a S, Request<Req>) -> BoxFuture<'a, Result<Response<Res>, Status>>;
+/// Handles the decoded requests of one method.
+pub type Handler<In, Out> = Arc<dyn Fn(Request<In>) -> Reply<Out> + Send + Sync>;
 
-/// Finds the method for a call. The generated code implements it for the trait object of each service.
-pub trait Routes: Send + Sync + 'static {
-    /// `package.Service`.
-    const NAME: &'static str;
-
-    /// Answers `call` with the method that its path names.
-    fn route(self: Arc<Self>, call: Call) -> Responding;
+/// A method whose handler takes `In` and returns `Out`. Each of them is a message or a stream of messages.
+pub struct Rpc<In, Out> {
+    method: Method,
+    serve: fn(Call, Handler<In, Out>) -> Responding,
 }
 
-/// Largest messages in bytes. `None` means tonic's default: 4 MiB for a request, and any size for a response.
-#[derive(Clone, Copy, Default)]
-struct Limits {
-    request: Option<usize>,
-    response: Option<usize>,
-}
-
-/// Serves the methods of one service over HTTP.
-pub struct Server<S: ?Sized> {
-    service: Arc<S>,
-    limits: Limits,
-}
-
-impl<S: ?Sized> Server<S> {
-    pub(crate) fn of(service: Arc<S>) -> Self {
-        Self { service, limits: Limits::default() }
+impl<In, Out> Rpc<In, Out> {
+    pub(crate) const fn new(method: Method, serve: fn(Call, Handler<In, Out>) -> Responding) -> Self {
+        Self { method, serve }
     }
 
-    /// Sets the largest request and the largest response.
-    #[must_use]
-    pub fn messages_up_to(self, bytes: usize) -> Self {
-        self.max_decoding_message_size(bytes).max_encoding_message_size(bytes)
+    /// Its row in the table of methods.
+    pub fn method(self) -> Method {
+        self.method
     }
 
-    /// Sets the largest request.
-    #[must_use]
-    pub fn max_decoding_message_size(mut self, bytes: usize) -> Self {
-        self.limits.request = Some(bytes);
-        self
-    }
-
-    /// Sets the largest response.
-    #[must_use]
-    pub fn max_encoding_message_size(mut self, bytes: usize) -> Self {
-        self.limits.response = Some(bytes);
-        self
+    /// Decodes `request`, passes it to `handler`, and encodes the response.
+    pub fn serve(self, request: http::Request<Body>, limits: MessageLimits, handler: Handler<In, Out>) -> Responding {
+        (self.serve)(Call { request, limits }, handler)
     }
 }
 
-impl<S: ?Sized> Clone for Server<S> {
+impl<In, Out> Clone for Rpc<In, Out> {
     fn clone(&self) -> Self {
-        Self { service: Arc::clone(&self.service), limits: self.limits }
+        *self
     }
 }
 
-impl<S: ?Sized + Routes> NamedService for Server<S> {
-    const NAME: &'static str = S::NAME;
+impl<In, Out> Copy for Rpc<In, Out> {}
+
+/// A method with one message each way. A node can forward its calls.
+pub struct Unary<Req, Res> {
+    rpc: Rpc<Req, Res>,
+    call: fn(&Client, Method, Request<Req>) -> Reply<Res>,
 }
 
-impl<S, B> tower::Service<http::Request<B>> for Server<S>
-where
-    S: ?Sized + Routes,
-    B: tonic::codegen::Body<Data = Bytes, Error: Into<StdError>> + Send + 'static,
-{
-    type Response = http::Response<Body>;
-    type Error = Infallible;
-    type Future = Responding;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
-        Poll::Ready(Ok(()))
+impl<Req: Message + Default + 'static, Res: Message + Default + 'static> Unary<Req, Res> {
+    pub(crate) const fn new(method: Method) -> Self {
+        Self { rpc: Rpc::new(method, Call::unary), call: Client::unary }
     }
+}
 
-    fn call(&mut self, request: http::Request<B>) -> Responding {
-        Arc::clone(&self.service).route(Call { request: request.map(Body::new), limits: self.limits })
+impl<Req, Res> Unary<Req, Res> {
+    /// Calls the method through `client`.
+    pub fn call(self, client: &Client, request: Request<Req>) -> Reply<Res> {
+        (self.call)(client, self.rpc.method, request)
+    }
+}
+
+impl<Req, Res> Clone for Unary<Req, Res> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<Req, Res> Copy for Unary<Req, Res> {}
+
+impl<Req, Res> From<Unary<Req, Res>> for Rpc<Req, Res> {
+    fn from(unary: Unary<Req, Res>) -> Self {
+        unary.rpc
+    }
+}
+
+/// The largest messages of a method, bytes.
+#[derive(Clone, Copy, Debug)]
+pub struct MessageLimits {
+    /// The largest request.
+    pub request: usize,
+    /// The largest response.
+    pub response: usize,
+}
+
+impl MessageLimits {
+    /// The limits of the service `Peer`, whose messages can have the result of an effect.
+    pub const BETWEEN_NODES: Self = Self { request: PEER_MESSAGE_BYTES_MAX, response: PEER_MESSAGE_BYTES_MAX };
+}
+
+impl Default for MessageLimits {
+    fn default() -> Self {
+        Self { request: GRPC_MESSAGE_BYTES_MAX, response: GRPC_MESSAGE_BYTES_MAX }
     }
 }
 
 /// A received call whose body is not read yet.
 pub struct Call {
     request: http::Request<Body>,
-    limits: Limits,
+    limits: MessageLimits,
 }
 
 impl Call {
-    pub(crate) fn path(&self) -> &str {
-        self.request.uri().path()
-    }
-
-    pub(crate) fn unknown() -> Responding {
-        Box::pin(async { Ok(Status::unimplemented("").into_http()) })
-    }
-
-    pub(crate) fn unary<S: ?Sized + Routes, Req: Message + Default + 'static, Res: Message + 'static>(
-        self,
-        service: Arc<S>,
-        handler: Handler<S, Req, Res>,
-    ) -> Responding {
+    fn unary<Req: Message + Default + 'static, Res: Message + 'static>(self, handler: Handler<Req, Res>) -> Responding {
         self.unary_encoded(Box::new(move |request| {
-            let service = Arc::clone(&service);
-            Box::pin(async move { encoded(handler(&service, decoded(request)?).await) })
+            let handler = Arc::clone(&handler);
+            Box::pin(async move { encoded(handler(decoded(request)?).await) })
         }))
     }
 
@@ -135,46 +135,35 @@ impl Call {
         Box::pin(async move { Ok(grpc.unary(service_fn(handler), self.request).await) })
     }
 
-    pub(crate) fn server_streaming<S: ?Sized + Routes, Req: Message + Default + 'static, Res: Message + 'static>(
+    pub(crate) fn server_streaming<Req: Message + Default + 'static, Res: Message + 'static>(
         self,
-        service: Arc<S>,
-        handler: Handler<S, Req, Messages<Res>>,
+        handler: Handler<Req, Messages<Res>>,
     ) -> Responding {
         let mut grpc = self.grpc(ProstCodec::default());
-        Box::pin(async move { Ok(grpc.server_streaming(service_fn(bound(service, handler)), self.request).await) })
+        let service = service_fn(move |request| handler(request));
+        Box::pin(async move { Ok(grpc.server_streaming(service, self.request).await) })
     }
 
-    pub(crate) fn client_streaming<S: ?Sized + Routes, Req: Message + Default + 'static, Res: Message + 'static>(
+    pub(crate) fn client_streaming<Req: Message + Default + 'static, Res: Message + 'static>(
         self,
-        service: Arc<S>,
-        handler: Handler<S, Streaming<Req>, Res>,
+        handler: Handler<Streaming<Req>, Res>,
     ) -> Responding {
         let mut grpc = self.grpc(ProstCodec::default());
-        Box::pin(async move { Ok(grpc.client_streaming(service_fn(bound(service, handler)), self.request).await) })
+        let service = service_fn(move |request| handler(request));
+        Box::pin(async move { Ok(grpc.client_streaming(service, self.request).await) })
     }
 
-    pub(crate) fn streaming<S: ?Sized + Routes, Req: Message + Default + 'static, Res: Message + 'static>(
+    pub(crate) fn streaming<Req: Message + Default + 'static, Res: Message + 'static>(
         self,
-        service: Arc<S>,
-        handler: Handler<S, Streaming<Req>, Messages<Res>>,
+        handler: Handler<Streaming<Req>, Messages<Res>>,
     ) -> Responding {
         let mut grpc = self.grpc(ProstCodec::default());
-        Box::pin(async move { Ok(grpc.streaming(service_fn(bound(service, handler)), self.request).await) })
+        let service = service_fn(move |request| handler(request));
+        Box::pin(async move { Ok(grpc.streaming(service, self.request).await) })
     }
 
     fn grpc<C: Codec>(&self, codec: C) -> Grpc<C> {
-        Grpc::new(codec).apply_max_message_size_config(self.limits.request, self.limits.response)
-    }
-}
-
-/// `handler` as a function that owns its service.
-fn bound<S: ?Sized + Routes, Req: Send + 'static, Res: 'static>(
-    service: Arc<S>,
-    handler: Handler<S, Req, Res>,
-) -> impl Fn(Request<Req>) -> Reply<Res> + Send {
-    move |request| {
-        let service = Arc::clone(&service);
-        Box::pin(async move { handler(&service, request).await })
+        Grpc::new(codec).apply_max_message_size_config(Some(self.limits.request), Some(self.limits.response))
     }
 }
 

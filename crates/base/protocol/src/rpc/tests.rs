@@ -1,6 +1,7 @@
-//! Generated clients and servers exchange calls with tonic's own, which encode each message themselves.
+//! Generated clients and handlers exchange calls with tonic's own, which encode each message themselves.
 
 use std::convert::Infallible;
+use std::sync::Arc;
 
 use prost::Message;
 use tonic::body::Body;
@@ -11,29 +12,17 @@ use tower::service_fn;
 use tower::util::BoxCloneSyncService;
 
 use crate::pb::peer::secret_values_client::SecretValuesClient;
-use crate::pb::peer::secret_values_server::{SecretValues, SecretValuesServer};
-use crate::pb::peer::{OpenConnectionRequest, OpenConnectionResponse, OpenSecretRequest, OpenSecretResponse};
+use crate::pb::peer::{OpenSecretRequest, OpenSecretResponse, secret_values_rpc};
+use crate::rpc::{MessageLimits, Rpc};
 
 const PATH: &str = "/fleet.peer.v1.SecretValues/OpenSecret";
 
 /// Returns the name as the value, and the headers of the request as those of the response.
-struct Echo;
-
-#[tonic::async_trait]
-impl SecretValues for Echo {
-    async fn open_secret(&self, request: Request<OpenSecretRequest>) -> Result<Response<OpenSecretResponse>, Status> {
-        let (metadata, extensions, message) = request.into_parts();
-        match message.name.as_str() {
-            "missing" => Err(Status::not_found("no such secret")),
-            _ => Ok(Response::from_parts(metadata, OpenSecretResponse { value: Some(message.name) }, extensions)),
-        }
-    }
-
-    async fn open_connection(
-        &self,
-        _: Request<OpenConnectionRequest>,
-    ) -> Result<Response<OpenConnectionResponse>, Status> {
-        Err(Status::not_found("no such connection"))
+async fn echo(request: Request<OpenSecretRequest>) -> Result<Response<OpenSecretResponse>, Status> {
+    let (metadata, extensions, message) = request.into_parts();
+    match message.name.as_str() {
+        "missing" => Err(Status::not_found("no such secret")),
+        _ => Ok(Response::from_parts(metadata, OpenSecretResponse { value: Some(message.name) }, extensions)),
     }
 }
 
@@ -50,18 +39,19 @@ fn assert_echoed(response: Result<Response<OpenSecretResponse>, Status>, name: &
 }
 
 async fn call_with_tonic<Req: Message + 'static>(
-    server: SecretValuesServer,
-    path: &'static str,
+    limits: MessageLimits,
     request: Request<Req>,
 ) -> Result<Response<OpenSecretResponse>, Status> {
-    let path = http::uri::PathAndQuery::from_static(path);
+    let rpc = Rpc::from(secret_values_rpc::OPEN_SECRET);
+    let server = service_fn(move |request| rpc.serve(request, limits, Arc::new(|request| Box::pin(echo(request)))));
+    let path = http::uri::PathAndQuery::from_static(PATH);
     tonic::client::Grpc::new(server).unary(request, path, ProstCodec::default()).await
 }
 
 fn client_of_tonic() -> SecretValuesClient {
     let server = service_fn(|request: http::Request<Body>| async move {
         assert_eq!(request.uri().path(), PATH);
-        let method = service_fn(|request| Echo.open_secret(request));
+        let method = service_fn(echo);
         Ok::<_, Infallible>(tonic::server::Grpc::new(ProstCodec::default()).unary(method, request).await)
     });
     SecretValuesClient::new(BoxCloneSyncService::new(server))
@@ -69,13 +59,12 @@ fn client_of_tonic() -> SecretValuesClient {
 
 #[tokio::test]
 async fn messages_headers_and_errors_arrive() {
-    let server = || SecretValuesServer::new(Echo);
     // The empty name gives a message without any bytes.
     for name in ["password", ""] {
-        assert_echoed(call_with_tonic(server(), PATH, named(name)).await, name);
+        assert_echoed(call_with_tonic(MessageLimits::default(), named(name)).await, name);
         assert_echoed(client_of_tonic().open_secret(named(name)).await, name);
     }
-    let at_server = call_with_tonic(server(), PATH, named("missing")).await;
+    let at_server = call_with_tonic(MessageLimits::default(), named("missing")).await;
     for failure in [at_server.unwrap_err(), client_of_tonic().open_secret(named("missing")).await.unwrap_err()] {
         assert_eq!((failure.code(), failure.message()), (Code::NotFound, "no such secret"));
     }
@@ -88,24 +77,19 @@ async fn each_limit_applies_to_its_direction() {
     for (request_max, response_max, expected) in
         [(32, 10, None), (31, 10, Some(Code::OutOfRange)), (32, 9, Some(Code::OutOfRange))]
     {
-        let server = SecretValuesServer::new(Echo)
-            .max_decoding_message_size(request_max)
-            .max_encoding_message_size(response_max);
+        let limits = MessageLimits { request: request_max, response: response_max };
         let mut client =
             client_of_tonic().max_encoding_message_size(request_max).max_decoding_message_size(response_max);
-        for result in [call_with_tonic(server, PATH, request()).await, client.open_secret(request()).await] {
+        for result in [call_with_tonic(limits, request()).await, client.open_secret(request()).await] {
             assert_eq!(result.err().map(|status| status.code()), expected, "{request_max}, {response_max}");
         }
     }
 }
 
 #[tokio::test]
-async fn unknown_method_and_unreadable_message_are_refused() {
-    let server = || SecretValuesServer::new(Echo);
-    let unknown = call_with_tonic(server(), "/fleet.peer.v1.SecretValues/Later", named("password")).await;
-    assert_eq!(unknown.unwrap_err().code(), Code::Unimplemented);
+async fn unreadable_message_is_refused() {
     // Field 1 is a number here, and a text in the request.
-    let unreadable = call_with_tonic(server(), PATH, Request::new(7_u32)).await.unwrap_err();
+    let unreadable = call_with_tonic(MessageLimits::default(), Request::new(7_u32)).await.unwrap_err();
     assert_eq!(unreadable.code(), Code::Internal);
     assert!(unreadable.message().contains("OpenSecretRequest.name"), "{unreadable}");
 }

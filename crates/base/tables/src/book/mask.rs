@@ -7,15 +7,6 @@ use crate::value::INTEGER_MAX;
 /// A number format: its sections, which `;` separates.
 pub(super) struct Mask(Vec<Section>);
 
-/// How a format shows a number.
-pub(super) enum Shown {
-    /// Without leading zeros.
-    Number,
-    Code(String),
-    /// With leading zeros, but as a fraction, under a malformed condition, or in another way that is no code.
-    Other,
-}
-
 #[derive(Default)]
 struct Section {
     /// A comparison such as `<=99999`.
@@ -35,7 +26,8 @@ enum Place {
 }
 
 impl Mask {
-    pub(super) fn parse(code: &str) -> Self {
+    /// `None` if the format shows no leading zeros.
+    pub(super) fn of_codes(code: &str) -> Option<Self> {
         let (mut sections, mut section, mut characters) = (Vec::new(), Section::default(), code.chars());
         while let Some(character) = characters.next() {
             let places = &mut section.places;
@@ -53,20 +45,15 @@ impl Mask {
             }
         }
         sections.push(section);
-        Self(sections)
+        sections.iter().any(Section::has_leading_zeros).then_some(Self(sections))
     }
 
-    /// A negative number or a fraction is no code, and would lose a part of its value.
-    pub(super) fn apply(&self, number: f64) -> Shown {
+    /// The code that it shows for `number`. A negative number or a fraction is no code, and would lose a part of its value.
+    pub(super) fn apply(&self, number: f64) -> Option<String> {
         let is_whole = number.fract() == 0.0 && (0.0..=INTEGER_MAX as f64).contains(&number);
-        match self.0.iter().find(|section| section.is_for(number) != Some(false)) {
-            _ if !is_whole => Shown::Number,
-            Some(section) if section.is_for(number).is_none() && self.0.iter().any(Section::has_leading_zeros) => {
-                Shown::Other
-            }
-            Some(section) if section.has_leading_zeros() => section.code(number).map_or(Shown::Other, Shown::Code),
-            _ => Shown::Number,
-        }
+        let section = self.0.iter().find(|section| section.is_for(number) != Some(false))?;
+        let is_code = is_whole && section.is_for(number).is_some() && section.has_leading_zeros();
+        is_code.then(|| section.code(number)).flatten()
     }
 }
 

@@ -2,12 +2,17 @@
 //!
 //! The survey stops at a damaged record, and leaves the error to the library.
 
+use std::collections::HashMap;
 use std::io::{Cursor, Read};
+use std::rc::Rc;
 
 use calamine::Data;
-use encoding_rs::WINDOWS_1252;
+use encoding_rs::{UTF_16LE, WINDOWS_1252};
 
+use super::mask::Mask;
+use super::position;
 use crate::Error;
+use crate::area::Position;
 use crate::budget::Budget;
 use crate::grid::Layout;
 
@@ -19,9 +24,24 @@ const SHEET: u16 = 0x0085;
 const STRINGS: u16 = 0x00fc;
 const STRING_CELL: u16 = 0x00fd;
 const ROW: u16 = 0x0208;
+const NUMBER_FORMAT: u16 = 0x041e;
+const STYLE: u16 = 0x00e0;
+const NUMBER_CELLS: [u16; 3] = [0x0006, 0x0203, 0x027e];
+const NUMBER_RUN: u16 = 0x00bd;
+/// The version of Excel 97, whose texts may be UTF-16.
+const BIFF8: usize = 0x0600;
 
-/// The layout of each sheet, without its merged cells, if all sheets fit the `budget`.
-pub(super) fn survey(bytes: &[u8], mut budget: Budget) -> Result<Vec<Layout>, Error> {
+/// What the library does not tell about a sheet.
+#[derive(Default)]
+pub(super) struct Survey {
+    /// It lacks the merged cells.
+    pub(super) layout: Layout,
+    /// The formats of the numbers that are shown with leading zeros.
+    pub(super) masks: HashMap<Position, Rc<Mask>>,
+}
+
+/// Surveys each sheet, if all sheets fit the `budget`.
+pub(super) fn survey(bytes: &[u8], mut budget: Budget) -> Result<Vec<Survey>, Error> {
     let stream = workbook_stream(bytes).unwrap_or_default();
     let globals = || records(&stream).take_while(|(kind, _)| *kind != END);
     let table = globals().skip_while(|(kind, _)| *kind != STRINGS).enumerate();
@@ -29,8 +49,10 @@ pub(super) fn survey(bytes: &[u8], mut budget: Budget) -> Result<Vec<Layout>, Er
     let lengths = string_lengths(table.map(|(_, (_, data))| data));
     let starts =
         globals().filter(|(kind, _)| *kind == SHEET).map(|(_, data)| number::<4>(data, 0).unwrap_or(usize::MAX));
-    let sheet = |start: usize| -> Result<Layout, Error> {
-        let (mut layout, mut depth) = (Layout::default(), 0);
+    let styles = masks_of_styles(globals());
+    let sheet = |start: usize| -> Result<Survey, Error> {
+        let Survey { mut layout, mut masks } = Survey::default();
+        let mut depth = 0;
         for (kind, data) in records(stream.get(start..).unwrap_or_default()) {
             // Sheets may overlap, so the size of the file does not bound this loop.
             budget.spend(0, 4 + data.len())?;
@@ -45,12 +67,47 @@ pub(super) fn survey(bytes: &[u8], mut budget: Budget) -> Result<Vec<Layout>, Er
                 ROW if depth == 1 && data.get(12).is_some_and(|flags| flags & 0x20 != 0) => {
                     layout.hidden_rows.extend(number::<2>(data, 0).map(|row| row as u32 + 1..=row as u32 + 1));
                 }
+                _ if depth == 1 => {
+                    let mask = |(position, style): (Position, usize)| Some((position, styles.get(style)?.clone()?));
+                    masks.extend(styles_of_numbers(kind, data).filter_map(mask));
+                }
                 _ => {}
             }
         }
-        Ok(layout)
+        Ok(Survey { layout, masks })
     };
     starts.map(sheet).collect()
+}
+
+/// For each style among the `globals`, its format if that shows leading zeros.
+fn masks_of_styles<'a>(globals: impl Iterator<Item = (u16, &'a [u8])>) -> Vec<Option<Rc<Mask>>> {
+    let mut formats = HashMap::new();
+    let mut styles = Vec::new();
+    let mut is_biff8 = false;
+    for (kind, data) in globals {
+        match kind {
+            START => is_biff8 = number::<2>(data, 0) == Some(BIFF8),
+            STYLE => styles.push(number::<2>(data, 2)),
+            NUMBER_FORMAT => {
+                let is_wide = is_biff8 && data.get(4).is_some_and(|flags| flags & 0x01 != 0);
+                let bytes = data.get(if is_biff8 { 5 } else { 3 }..).unwrap_or_default();
+                let (code, _) = if is_wide { UTF_16LE } else { WINDOWS_1252 }.decode_without_bom_handling(bytes);
+                formats.extend(number::<2>(data, 0).zip(Mask::of_codes(&code).map(Rc::new)));
+            }
+            _ => {}
+        }
+    }
+    styles.into_iter().map(|format| formats.get(&format?).cloned()).collect()
+}
+
+/// The position and the style of each number in a record.
+fn styles_of_numbers(kind: u16, data: &[u8]) -> impl Iterator<Item = (Position, usize)> {
+    // In a run, each number has two bytes of style and four of value.
+    let count = if kind == NUMBER_RUN { data.len().saturating_sub(6) / 6 } else { NUMBER_CELLS.contains(&kind).into() };
+    (0..count).filter_map(move |index| {
+        let place = (number::<2>(data, 0)? as u32, (number::<2>(data, 2)? + index) as u32);
+        Some((position(place), number::<2>(data, 4 + 6 * index)?))
+    })
 }
 
 /// Old files may name no code page. The library then assumes Latin-1, which has controls where Windows has `•` and `’`.

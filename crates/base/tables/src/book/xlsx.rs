@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 use calamine::{DataRef, Style, Xlsx};
 use quick_xml::events::{BytesStart, Event};
 
-use super::mask::{Mask, Shown};
+use super::mask::Mask;
 use super::package::{Package, attribute};
 use super::{File, areas, position};
 use crate::Error;
@@ -21,7 +21,7 @@ pub(super) fn read(book: &mut Xlsx<File<'_>>, bytes: &[u8], name: &str, grid: &m
     if grid.options.fill_merged {
         grid.layout.merged = areas(book.merge_cells_by_sheet_name(name).map_err(Error::damaged)?);
     }
-    if grid.options.skip_hidden_rows || grid.options.warn_of_hidden_rows {
+    if grid.options.skip_hidden_rows {
         grid.layout.hidden_rows = hidden_rows(&mut package, name)?;
     }
     let mut masked = if grid.options.leading_zeros { masked_numbers(book, name, grid)? } else { HashMap::new() };
@@ -71,28 +71,20 @@ fn is_set(element: &BytesStart<'_>, flag: &str) -> bool {
 }
 
 /// The text of the numbers whose format has leading zeros.
-fn masked_numbers(
-    book: &mut Xlsx<File<'_>>,
-    name: &str,
-    grid: &mut Grid<'_>,
-) -> Result<HashMap<Position, String>, Error> {
+fn masked_numbers(book: &mut Xlsx<File<'_>>, name: &str, grid: &Grid<'_>) -> Result<HashMap<Position, String>, Error> {
     let mut reader = book.worksheet_cells_reader(name).map_err(Error::damaged)?;
-    let mask = |style: &Style| Some(Mask::parse(&style.number_format.as_ref()?.format_code));
+    let mask = |style: &Style| Mask::of_codes(&style.number_format.as_ref()?.format_code);
     let masks: Vec<_> = reader.styles().iter().map(mask).collect();
+    if masks.iter().all(Option::is_none) {
+        return Ok(HashMap::new());
+    }
+
     let (mut texts, mut budget) = (HashMap::new(), Budget::new(grid.options));
     while let Some((cell, style)) = reader.next_cell_with_style_id().map_err(Error::damaged)? {
         let (Some(Some(mask)), DataRef::Float(number)) = (masks.get(style), cell.get_value()) else { continue };
-        let position = position(cell.get_position());
-        match mask.apply(*number) {
-            Shown::Code(text) => {
-                budget.spend(1, text.len())?;
-                texts.insert(position, text);
-            }
-            Shown::Other if grid.warnings.is_empty() && grid.wants(position) => {
-                let cause = format!("{position} has no leading zeros, because its format is not that of a code");
-                grid.warnings.push(Error::invalid(cause));
-            }
-            Shown::Other | Shown::Number => {}
+        if let Some(text) = mask.apply(*number) {
+            budget.spend(1, text.len())?;
+            texts.insert(position(cell.get_position()), text);
         }
     }
     Ok(texts)

@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
+use super::comments;
 use super::fields::{End, Fields, Padding};
-use crate::header::comments;
 use crate::{Error, Options};
 
 /// In the order of preference. Commas are the last common one, because they also occur in numbers.
@@ -52,6 +52,11 @@ pub(super) fn detect_separator(text: &str, options: &Options) -> u8 {
         let counts: Vec<_> = rows.iter().map(|row| row[index]).collect();
         let equal = |count: &usize| counts.iter().filter(|other| *other == count).count();
         let score = counts.iter().filter(|count| **count > 0).map(equal).max()?;
+        // Rows of unequal length must not lose against the decimal commas of their amounts.
+        let has_no_comma = rows.front().is_some_and(|head| head[COMMON_SEPARATORS - 1] == 0);
+        if index < COMMON_SEPARATORS && has_no_comma && options.has_header() && counts.iter().all(|count| *count > 1) {
+            return Some(counts.len());
+        }
         let is_text = match index {
             COMMON_SEPARATORS.. => {
                 score < counts.len().max(2) || PRINTABLE_RARE.contains(&SEPARATORS[index]) && !has_plain_header
@@ -97,7 +102,16 @@ fn sample(text: &str, options: &Options) -> VecDeque<Counts> {
     let first_row = options.first_row.unwrap_or_else(|| options.area().map_or(1, |area| *area.rows.start() as usize));
     let (mut rows, mut wanted, mut is_top, has_header) = (VecDeque::new(), 0, true, options.has_header());
     let (mut counts, mut start, mut line) = (Counts::default(), None, 1);
+    let mut follows_tab = false;
     for field in Fields::new(text, &SEPARATORS, Padding::After) {
+        // Some banks end each value with a tab, so that a spreadsheet program takes it for text. A header that
+        // has only tabs shows that they separate.
+        let has_only_tabs =
+            rows.front().is_some_and(|head: &Counts| head[0] > 0 && head[1..].iter().all(|count| *count == 0));
+        if follows_tab && !has_only_tabs && field.raw.is_empty() && matches!(field.end, End::Separator(b',' | b';')) {
+            counts[0] -= 1;
+        }
+        follows_tab = field.end == End::Separator(SEPARATORS[0]);
         let (first, number) = *start.get_or_insert((field.raw, line));
         line += field.line_breaks();
         if let Some(index) = SEPARATORS.iter().position(|separator| field.end == End::Separator(*separator)) {

@@ -24,8 +24,6 @@ pub(super) struct Field<'a> {
     /// Its text, with quotes and padding.
     pub(super) raw: &'a str,
     pub(super) end: End,
-    /// Whether it starts with a space and a quote that encloses nothing.
-    pub(super) has_stray_quote: bool,
     /// The text between its quotes, if it starts with one.
     quoted: Option<&'a str>,
     /// The rest, without padding. `None` if the quote is not closed.
@@ -89,13 +87,7 @@ impl<'a> Iterator for Fields<'a> {
             None => (None, start),
             Some((inner, Some(at))) => (Some(&inner[..at]), &inner[at + 1..]),
             Some((inner, None)) => {
-                return Some(Field {
-                    raw: text,
-                    end: End::File,
-                    has_stray_quote: false,
-                    quoted: Some(inner),
-                    bare: None,
-                });
+                return Some(Field { raw: text, end: End::File, quoted: Some(inner), bare: None });
             }
         };
         let is_end = |byte: u8| byte == b'\n' || byte == b'\r' || self.separators.contains(&byte);
@@ -110,8 +102,7 @@ impl<'a> Iterator for Fields<'a> {
         self.rest = rest.get(if end == End::Line("\r\n") { 2 } else { 1 }..);
         self.follows_separator = matches!(end, End::Separator(_));
         let bare = if self.padding == Padding::Around { bare.trim_end_matches(' ') } else { bare };
-        let has_stray_quote = is_text && bare.matches('"').count() % 2 == 1;
-        Some(Field { raw: &text[..text.len() - rest.len()], end, has_stray_quote, quoted, bare: Some(bare) })
+        Some(Field { raw: &text[..text.len() - rest.len()], end, quoted, bare: Some(bare) })
     }
 }
 

@@ -5,6 +5,7 @@
 use serde_json::Value;
 
 use super::Csv;
+use crate::notation::{CURRENCIES, without_currency};
 use crate::{Row, cell_text};
 
 impl Csv {
@@ -37,18 +38,23 @@ pub fn without_apostrophe(mut text: String) -> String {
     text
 }
 
-pub(crate) fn remove_apostrophes(rows: &mut [Row]) {
+/// Removes what protects text from a spreadsheet program: the formula around `="01067"`, and any apostrophe.
+pub(crate) fn unprotect(rows: &mut [Row], keep_apostrophes: bool) {
     for cell in rows.iter_mut().flat_map(|row| &mut row.cells) {
-        if let Value::String(text) = cell {
-            *text = without_apostrophe(std::mem::take(text));
+        let Value::String(text) = cell else { continue };
+        match text.as_bytes() {
+            [b'=', b'"', inner @ .., b'"'] if !inner.contains(&b'"') => *text = text[2..text.len() - 1].to_owned(),
+            [b'\'', ..] if !keep_apostrophes => *text = without_apostrophe(std::mem::take(text)),
+            _ => {}
         }
     }
 }
 
-/// Whether a spreadsheet program would calculate the text, apart from its apostrophes. Signed numbers stay numbers.
+/// Whether a spreadsheet program would calculate the text, apart from its apostrophes. Signed amounts cannot run.
 fn needs_apostrophe(text: &str) -> bool {
     let text = text.trim_start_matches('\'').trim_start();
-    let is_number = |rest: &str| rest.chars().all(|one| one.is_ascii_digit() || ".,% ".contains(one));
+    let is_digit = |one: char| one.is_ascii_digit() || ".,% '\u{a0}\u{202f}".contains(one) || CURRENCIES.contains(&one);
+    let is_number = |rest: &str| rest.chars().all(is_digit) || without_currency(rest).0.chars().all(is_digit);
     let is_dash = |rest: &str| rest.chars().all(|one| one == '-');
     text.starts_with(['=', '@']) || text.strip_prefix(['+', '-']).is_some_and(|rest| !is_number(rest) && !is_dash(rest))
 }

@@ -87,7 +87,6 @@ impl Role {
     pub(super) fn of(name: &str) -> Self {
         match name {
             "button" | "img" | "input" | "option" | "select" | "textarea" => Self::Box,
-            "del" | "s" | "strike" => Self::Box,
             "sub" | "sup" => Self::Shifted,
             "iframe" | "noembed" | "script" | "style" | "title" => Self::Source,
             "br" => Self::Break,
@@ -130,6 +129,7 @@ impl Element {
             || matches!(name.as_str(), "datalist" | "template" | "xml")
             || display == "none"
             || is_invisible(&style, role)
+            || role.is_inline() && is_struck_out(&name, &style)
             || display.is_empty() && attribute(tag, "hidden").is_some();
         Self {
             role,
@@ -234,11 +234,15 @@ fn styled_role(role: Role, style: &str, parent: Option<&Element>) -> Role {
         ("inline", _) if !role.is_inline() => Role::Inline,
         _ => role,
     };
-    let is_apart = parent.is_some_and(|parent| parent.is_grid)
-        || matches!(property(style, "float"), "left" | "right")
-        || ["text-decoration", "text-decoration-line"].iter().any(|key| property(style, key) == "line-through");
+    let is_apart = parent.is_some_and(|parent| parent.is_grid) || matches!(property(style, "float"), "left" | "right");
     let unless_flex = if styled == Role::Inline && is_apart { Role::Box } else { styled };
     parent.and_then(|parent| parent.flex_role).unwrap_or(unless_flex)
+}
+
+/// Whether the author has withdrawn the text, such as an old price.
+fn is_struck_out(name: &str, style: &str) -> bool {
+    matches!(name, "del" | "s" | "strike")
+        || ["text-decoration", "text-decoration-line"].iter().any(|key| property(style, key) == "line-through")
 }
 
 /// Whether `style` hides all content, although it has a place. A size of 0 for the font does not: children often set their own.

@@ -43,7 +43,7 @@ impl Page {
     /// The position of the table with data. A table with one cell is a title or a frame.
     pub(crate) fn only_table(&self) -> Result<usize, Error> {
         if self.has_password {
-            return Err(Error::invalid(LOGIN).resolved_by(Setting::Sheet, "the name of a table with data"));
+            return Err(Error::invalid(LOGIN));
         }
         let with_data: Vec<_> = (0..self.tables.len()).filter(|index| self.tables[*index].cells.len() > 1).collect();
         match with_data[..] {
@@ -63,7 +63,7 @@ impl Page {
 
     pub(crate) fn read(mut self, index: usize, grid: &mut Grid<'_>) -> Result<(), Error> {
         let Sheet { cells, layout, has_headings, has_password } = self.tables.swap_remove(index);
-        if has_password {
+        if self.has_password || has_password {
             return Err(Error::invalid(LOGIN));
         }
         // An export without results has only its header. A menu or a message has one row too.
@@ -71,10 +71,6 @@ impl Page {
         let is_no_header = !has_headings && (self.has_controls || cells.len() == 1);
         if cells.is_empty() || is_one_row && is_no_header && grid.options.has_header() {
             return Err(Error::invalid("it is a web page whose table has no data; download it again"));
-        }
-        if self.has_password {
-            grid.warnings
-                .push(Error::invalid("it is a web page that asks for a password, so it may not be the export"));
         }
         grid.layout = layout;
         cells.into_iter().try_for_each(|cell| grid.add(cell))

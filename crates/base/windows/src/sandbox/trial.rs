@@ -22,7 +22,7 @@ pub(super) const WORD: &str = "__fleet-trial";
 /// The exit code for the first check. It is apart from the codes of a program that has not understood its arguments.
 const FIRST_CODE: u8 = 100;
 /// A virus scanner may hold up the start of a process.
-const PATIENCE_MILLISECONDS: u32 = 60_000;
+const TRIAL_TIMEOUT_MS: u32 = 60_000;
 /// The name of the file in each folder.
 const FILE: &str = "file";
 
@@ -122,7 +122,7 @@ fn trial_in(root: &Path, launcher: &Grant, environment: &[(String, String)]) -> 
         flags: DETACHED_PROCESS,
     };
     let job = Job::new()?;
-    verdict_of(Process::start(&token, &job, &launch)?.wait_at_most(PATIENCE_MILLISECONDS)?)?;
+    verdict_of(Process::start(&token, &job, &launch)?.wait_at_most(TRIAL_TIMEOUT_MS)?)?;
 
     let on_thread = || token.confine_thread().map(|()| first_failure(root));
     let failure = std::thread::scope(|scope| {

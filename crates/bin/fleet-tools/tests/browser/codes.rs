@@ -73,13 +73,14 @@ fn code_reaches_boxes_and_no_result() {
     // The long period spares the test the waits for a new code.
     let arguments = |css: &str| json!({"css": css, "secret": KEY, "period": 3_600, "press": "Enter"});
     let options = ["--totp", "-s3600"];
-    for (id, inner) in [("#plain", ""), ("#advancing", " span:first-child input"), ("#halves", "")] {
+    for (id, inner) in [("#plain", ""), ("#advancing", " input"), ("#halves", "")] {
         let (_, codes) = type_code(&mut browser, arguments(&format!("{id}{inner}")), &options);
         let code =
             browser.evaluate(&format!("[...document.querySelectorAll('{id} input')].map((b) => b.value).join('')"));
         assert!(codes.contains(&code), "{id}: {code} {codes:?}");
     }
     browser.fails("typeCode", arguments("#eight input"), INVALID, "boxes for 6 digits");
+    browser.fails("typeCode", json!({"css": "input", "secret": KEY, "timeoutSeconds": 0}), INVALID, "elements match");
     let failure = browser.fails("typeCode", arguments("#losing"), INVALID, "has not kept the digits");
     assert_eq!(failure.files.iter().map(|(name, _)| name).collect::<Vec<_>>(), ["failure.txt"]);
 
@@ -102,7 +103,7 @@ fn code_reaches_boxes_and_no_result() {
 
 #[test]
 #[ignore = "needs chromium"]
-fn code_spares_other_fields_and_reports_a_missing_key() {
+fn code_spares_other_fields_and_skips_a_needless_key() {
     let mut browser = Browser::start();
     let arguments = json!({"css": "#code", "secret": KEY, "period": 3_600, "press": "Enter"});
     browser.show(&format!("{}<input id=code size=4 maxlength=6>", "<input size=4 value=x>".repeat(5)));
@@ -118,10 +119,10 @@ fn code_spares_other_fields_and_reports_a_missing_key() {
     browser.show(&page("disabled = true; setTimeout(() => disabled = false, 500)"));
     let result = browser.call("typeCode", arguments.clone());
     assert_eq!([&result["title"], &result["warnings"]], [&json!("Enter"), &Value::Null]);
-    for (reaction, reason) in [("disabled = true", "is disabled"), ("value = null", "is empty again")] {
+    for reaction in ["disabled = true", "value = null"] {
         browser.show(&page(reaction));
         let result = browser.call("typeCode", arguments.clone());
-        assert!(result["title"] != "Enter" && result["warnings"].to_string().contains(reason), "{result}");
+        assert!(result["title"] != "Enter" && result["warnings"].is_null(), "{result}");
     }
     browser.show(&page("value = value.slice(0, 5)"));
     browser.fails("typeCode", arguments, INVALID, "has not kept the last digit");

@@ -26,15 +26,15 @@ fn every_form_of_selector_finds_its_element() {
         (json!({"text": "Go"}), "go"),
         (json!({"label": "e-mail address"}), "mail"),
         (json!({"label": "Search"}), "find"),
-        (json!({"css": "li", "text": "Bob"}), "two"),
-        (json!({"selector": "li", "text": "Bob"}), "two"),
+        (json!({"css": "li", "text": "Bob Edit"}), "two"),
+        (json!({"selector": "li", "text": "Bob Edit"}), "two"),
         (json!({"selector": "#two", "role": "button"}), "edit2"),
         (json!({"css": "li", "index": -1}), "two"),
         (json!({"xpath": "//li[2]/button"}), "edit2"),
-        (json!({"selector": "button"}), "as"),
+        (json!({"selector": "button", "index": 1}), "as"),
         (json!({"selector": "//a"}), "link"),
         (json!({"selector": "xpath=(//li)[1]"}), "one"),
-        (json!({"selector": "text=It's"}), "link"),
+        (json!({"selector": "text=/^It's/"}), "link"),
         (json!({"selector": r#"text="It's \"a >> b\"""#}), "link"),
         (json!({"selector": "text=/^save a/i"}), "as"),
         (json!({"selector": r#"role=button[name="Save"]"#}), "save"),
@@ -97,8 +97,18 @@ fn fields_receive_real_input_or_reject_the_value() {
         browser.call("check", json!({"text": "Terms", "checked": checked}));
         assert_eq!(browser.call("read", json!({"label": "Terms", "property": "checked"}))["value"], checked);
     }
-    browser.fails("type", json!({"css": "#amount", "value": "1,5 €"}), INVALID, "its type is `number`");
-    browser.fails("type", json!({"css": "#day", "value": "31.12.2030"}), INVALID, "its type is `date`");
+    browser.fails(
+        "type",
+        json!({"css": "#amount", "value": "1,5 €"}),
+        INVALID,
+        "`number`, so write a number such as 1234.5",
+    );
+    browser.fails(
+        "type",
+        json!({"css": "#day", "value": "31.12.2030"}),
+        INVALID,
+        "`date`, so write a date such as 2030-12-31",
+    );
     let long = browser.fails("type", json!({"css": "#pin", "value": "secret"}), INVALID, "at most 4 characters");
     assert!(!long.message.contains("secret"));
     browser.fails("press", json!({"key": "Hyper+x"}), INVALID, "the key is unknown");

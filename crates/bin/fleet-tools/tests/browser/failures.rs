@@ -20,6 +20,12 @@ fn failure_has_the_picture_and_text_of_the_page() {
     assert_eq!(failure.files[0], ("failure.txt".to_owned(), b"Closed\nfor today".to_vec()));
     assert!(failure.files[1].0 == "failure.png" && failure.files[1].1.starts_with(b"\x89PNG"));
     browser.fails("wait", json!({"text": "Closed", "state": "hidden", "timeoutSeconds": 0}), TIMEOUT, "still visible");
+    browser.fails(
+        "wait",
+        json!({"text": "today", "state": "hidden", "timeoutSeconds": 0}),
+        TIMEOUT,
+        "a similar element",
+    );
 
     let missing = browser.site.url("/missing");
     browser.fails("open", json!({"url": missing}), "runtime 404", "status 404");
@@ -28,6 +34,13 @@ fn failure_has_the_picture_and_text_of_the_page() {
     browser.fails("open", json!({"url": without_tls}), "communication 503", "ERR_SSL");
     browser.show(&format!("<a href={without_tls}>Link</a>"));
     browser.fails("click", json!({"text": "Link"}), "communication 503", &without_tls);
+
+    let link = browser.site.add("<a href=/account>Account</a>");
+    browser.call("open", json!({"url": link}));
+    browser.fails("click", json!({"text": "Account"}), "authorization 403", "has opened an error page");
+    browser.call("open", json!({"url": link, "allowErrorStatus": true}));
+    browser.call("click", json!({"text": "Account"}));
+    assert_eq!(browser.call("read", json!({}))["value"], "Sign in first");
 }
 
 #[test]

@@ -138,11 +138,15 @@ fn dialogs_are_answered_and_reported() {
         <script>alert('Hello'); onbeforeunload = event => event.preventDefault()</script>",
     );
     assert_eq!(opened["dialogs"], json!([{"type": "alert", "message": "Hello", "accepted": true}]));
+    let unanswered = browser.fails("click", json!({"text": "Delete"}), "runtime 500", "call `browser.dialog`");
+    assert!(unanswered.message.contains(r#""message":"Delete?""#), "{}", unanswered.message);
+    browser.call("dialog", json!({"accept": false}));
     let cancelled = browser.call("click", json!({"text": "Delete"}));
     assert_eq!(cancelled["dialogs"], json!([{"type": "confirm", "message": "Delete?", "accepted": false}]));
     let click = |browser: &mut Browser, text: &str| browser.call("click", json!({"text": text}))["title"].take();
     browser.call("dialog", json!({"text": "Ada"}));
-    assert_eq!([click(&mut browser, "Ask"), click(&mut browser, "Ask")], ["Ada", "null"]);
+    assert_eq!(click(&mut browser, "Ask"), "Ada");
+    browser.fails("click", json!({"text": "Ask"}), "runtime 500", "call `browser.dialog`");
     browser.call("dialog", json!({"always": true}));
     assert_eq!([click(&mut browser, "Delete"), click(&mut browser, "Delete")], ["true", "true"]);
     assert_eq!(browser.show("<title>next</title>")["dialogs"][0]["type"], "beforeunload");
@@ -248,14 +252,15 @@ fn screenshots_have_the_size_of_their_subject() {
 fn screenshot_has_the_format_of_its_ending_or_fails() {
     let mut browser = Browser::start();
     browser.show("<p>Page");
-    for (path, name) in [("page.pdf", None), ("page.WEBP", None), ("page.jpg", Some("a.png")), ("./", Some("page.gif"))]
-    {
-        browser.fails(
-            "screenshot",
-            json!({"path": path, "fileName": name}),
-            "validation 400",
-            "cannot write a PNG image",
-        );
+    let refused = [
+        json!({"path": "page.pdf"}),
+        json!({"path": "page.WEBP"}),
+        json!({"path": "page.jpg", "fileName": "a.png"}),
+        json!({"path": "./", "fileName": "page.gif"}),
+    ];
+    for arguments in refused {
+        let path = arguments["path"].as_str().expect("it is text");
+        browser.fails("screenshot", arguments.clone(), "validation 400", "cannot write a PNG image");
         assert!(!browser.folder.path().join(path).is_file());
     }
     let cases = [

@@ -59,7 +59,7 @@ fn next_job_has_the_cookies_and_storage() {
     let (before, saved) = (first.call("cookies", json!({}))["cookies"].take(), first.call("saveSignIn", json!({})));
     assert_eq!((&saved["cookies"], &saved["url"]), (&json!(4), &json!(home)), "{saved}");
     assert_eq!(saved["origins"].as_array().unwrap().len(), 3);
-    assert!(saved["warnings"][0].as_str().unwrap().contains("may hold the sign-in of http://localhost:"));
+    assert_eq!(saved["warnings"], Value::Null);
     assert_eq!(first.call("tabs", json!({}))["tabs"].as_array().unwrap().len(), 1);
     drop(closed);
 
@@ -175,7 +175,7 @@ fn cookies_are_set_listed_and_deleted() {
 
 #[test]
 #[ignore = "needs chromium"]
-fn warning_of_a_restore_outlasts_a_failed_open() {
+fn rejected_cookie_does_not_fail_a_restore() {
     // No browser saves a cookie that it would reject, so the test writes the file.
     let cookie = json!({"name": "c", "value": "1;2", "domain": "shop.example", "path": "/", "expires": -1});
     let mut content = json!({"cookies": [cookie], "origins": {}}).to_string().into_bytes();
@@ -189,9 +189,6 @@ fn warning_of_a_restore_outlasts_a_failed_open() {
     let (file, page) = (browser.folder.path().join("shop"), browser.site.add(""));
     fs::write(&file, [&sealed, digest::digest(&digest::SHA256, &sealed).as_ref()].concat()).unwrap();
 
-    let missing = opening(&file, &browser.site.url("/missing"));
-    browser.fails("open", missing, "runtime 404", "404");
-    let warnings = browser.call("open", opening(&file, &page))["warnings"].take();
-    assert_eq!(warnings, json!(["the browser has not restored the cookie `c` of shop.example"]));
-    assert_eq!(browser.call("open", opening(&file, &page))["warnings"], Value::Null);
+    assert_eq!(browser.call("open", opening(&file, &page))["restored"], true);
+    assert_eq!(browser.call("cookies", json!({}))["count"], 0);
 }

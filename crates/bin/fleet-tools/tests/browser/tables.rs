@@ -28,13 +28,16 @@ fn spans_and_headers_become_named_columns() {
         {"Region": "North", "Sales Q1": "1", "Sales Q2": "2 000", "column4": "x"},
         {"Region": "North", "Sales Q1": "none", "Sales Q2": "none", "column4": ""},
     ]);
-    assert_eq!(browser.call("table", json!({}))["rows"], rows);
-    assert_eq!(browser.call("table", json!({"css": "#plain"}))["rows"], json!([{"A": "1", "A 2": "inner"}]));
+    assert_eq!(browser.call("table", json!({"index": 0}))["rows"], rows);
+    assert_eq!(
+        browser.call("table", json!({"css": "#plain", "header": true}))["rows"],
+        json!([{"A": "1", "A 2": "inner"}])
+    );
     let plain = browser.call("table", json!({"css": "#plain", "header": false, "limit": 1}));
     assert_eq!((&plain["rows"], &plain["more"]), (&json!([{"column1": "A", "column2": "A"}]), &json!(true)));
     assert_eq!(numbers(&browser.call("table", json!({"role": "grid"}))), "5");
     browser.show("<table><tr><th colspan=2>Title<tr><th>N<th>M<tr><td>1<td>2</table><table id=list><tr><td>Title<tr><td colspan=2>a<tr><td>1<td>2</table>");
-    assert_eq!(browser.call("table", json!({}))["rows"], json!([{"N": "1", "M": "2"}]));
+    assert_eq!(browser.call("table", json!({"index": 0}))["rows"], json!([{"N": "1", "M": "2"}]));
     assert_eq!(browser.call("table", json!({"css": "#list", "header": false}))["count"], 2);
 }
 
@@ -85,7 +88,7 @@ fn grid_that_follows_only_the_wheel_or_keys_has_more() {
               draw({first}); {script}
             </script>"
         ));
-        let table = browser.call("table", json!({}));
+        let table = browser.call("table", json!({"maxPages": 1}));
         assert_eq!((numbers(&table).as_str(), &table["more"]), (expected, &json!(more)), "{script}");
         assert_eq!(browser.evaluate("first"), first);
     }
@@ -166,23 +169,20 @@ fn header_and_body_may_be_separate_tables() {
     // An empty table does not take the rows of its neighbor.
     for neighbor in ["<table><tr><th>N<th>M", "<div><b>Closed</b><table>", "<p>Closed</p><table>"] {
         browser.show(&format!("{head}{neighbor}{body}"));
-        assert_eq!(browser.call("table", json!({"timeoutSeconds": 1}))["rows"], json!([]), "{neighbor}");
+        assert_eq!(browser.call("table", json!({"index": 0, "timeoutSeconds": 1}))["rows"], json!([]), "{neighbor}");
     }
 }
 
 #[test]
 #[ignore = "needs chromium"]
-fn table_is_named_and_may_have_to_be_unique() {
+fn one_of_several_tables_must_be_named() {
     let mut browser = Browser::start();
     let table = |id: &str| format!("<table id={id}><tr><th>N<tr><td>{id}</table>");
     browser.show(&(table("open") + &table("closed")));
-    let first = browser.call("table", json!({}));
-    assert!(first["element"].to_string().contains("open"), "{first}");
-    assert!(first["warnings"][0].to_string().contains("2 elements match"), "{first}");
-    browser.fails("table", json!({"strict": true, "timeoutSeconds": 1}), "validation 400", "closed");
-    assert_eq!(numbers(&browser.call("table", json!({"strict": true, "index": 1}))), "closed");
+    browser.fails("table", json!({"timeoutSeconds": 1}), "validation 400", "closed");
+    assert_eq!(numbers(&browser.call("table", json!({"index": 1}))), "closed");
     browser.show(&format!("<div role=treegrid>{}</div>", table("inner")));
-    assert_eq!(numbers(&browser.call("table", json!({"strict": true}))), "inner");
+    assert_eq!(numbers(&browser.call("table", json!({}))), "inner");
 }
 
 #[test]
@@ -219,7 +219,7 @@ fn late_rows_are_awaited_and_empty_tables_succeed() {
 
     // A sign below rows may belong to something else, so it only casts doubt.
     browser.show(&page("<tr><td>1<td>a", "Loading…"));
-    assert_eq!(browser.call("table", json!({"timeoutSeconds": 1}))["more"], true);
+    browser.fails("table", json!({"timeoutSeconds": 1}), "validation 400", "is still loading");
 
     let finished = [
         (format!("<div hidden>{}</div>No results", page("", "")), 0),
@@ -236,7 +236,7 @@ fn late_rows_are_awaited_and_empty_tables_succeed() {
 
 #[test]
 #[ignore = "needs chromium"]
-fn one_page_of_several_has_more() {
+fn one_page_of_several_is_read_only_on_request() {
     let mut browser = Browser::start();
     let cases = [
         ("aria-rowcount=51", "", true),
@@ -252,8 +252,54 @@ fn one_page_of_several_has_more() {
     ];
     for (attribute, below, more) in cases {
         browser.show(&format!("<table {attribute}><tr><th>N<tr><td>1</table>{below}"));
-        assert_eq!(browser.call("table", json!({}))["more"], more, "{attribute} {below}");
+        assert_eq!(browser.call("table", json!({"maxPages": 1}))["more"], more, "{attribute} {below}");
     }
     browser.show("<table><tr><th>N<tr><td>1</table><a href=/page/9>Next</a>");
-    assert_eq!(browser.call("table", json!({"next": "#misspelled"}))["more"], true);
+    for arguments in [json!({}), json!({"next": "#misspelled"})] {
+        browser.fails("table", arguments, "validation 400", "the page offers further rows; set `next`");
+    }
+    browser.show("<a href=/page/9>Later rows</a><table><tr><th>N<tr><td>1</table><a href=/page/9>Later rows</a>");
+    browser.fails("table", json!({"next": "text=Later", "timeoutSeconds": 0}), "runtime 404", "similar: link");
+    browser.fails("table", json!({"next": "text=Later rows", "timeoutSeconds": 0}), "validation 400", "2 elements");
+}
+
+#[test]
+#[ignore = "needs chromium"]
+fn records_are_those_of_a_clean_table() {
+    let mut browser = Browser::start();
+    let records = "<tr><td>INV-10<td>10.00<tr><td>INV-11<td>20.00";
+    let expected = json!([{"Invoice": "INV-10", "Amount": "10.00"}, {"Invoice": "INV-11", "Amount": "20.00"}]);
+    browser.show(&format!("<table>{records}</table>"));
+    browser.fails("table", json!({}), "validation 400", "`header` to false");
+    assert_eq!(browser.call("table", json!({"header": false, "columns": ["Invoice", "Amount"]}))["rows"], expected);
+
+    browser.show(&format!(
+        "<table><tr><td>Open invoices<td><tr><td>Invoice<td>Amount{records}<tr><td>Total<td>30.00</table>"
+    ));
+    let table = browser.call("table", json!({}));
+    assert_eq!(table["rows"], expected);
+    assert_eq!([&table["setAside"][0]["kind"], &table["setAside"][1]["kind"]], ["title", "total"]);
+    browser.fails("table", json!({"columns": ["Invoice", "Due"]}), "validation 400", "`Due`");
+
+    browser.show(&format!("<table><tr><th>Invoice<th>Amount{records}<tr><td>Total<td>99.00</table>"));
+    browser.fails("table", json!({}), "validation 400", "`doubtfulRows`");
+    assert_eq!(browser.call("table", json!({"doubtfulRows": "skip"}))["rows"], expected);
+}
+
+#[test]
+#[ignore = "needs chromium"]
+fn columns_of_a_page_get_their_types() {
+    let mut browser = Browser::start();
+    browser.show(
+        "<table><tr><th>Item<th>Due<th>Amount<tr><td>Pen<td>03/04/2025<td>$1,250<tr><td>Ink<td>05/04/2025<td></table>",
+    );
+    let mut arguments = json!({"columns": [{"name": "amount", "type": "number"}, {"name": "Due", "type": "date"}]});
+    browser.fails("table", arguments.clone(), "validation 400", "`decimal`");
+    arguments["decimal"] = ".".into();
+    browser.fails("table", arguments.clone(), "validation 400", "`dateOrder`");
+    arguments["dateOrder"] = "dmy".into();
+    let expected = json!([
+        {"Item": "Pen", "Due": "2025-04-03", "amount": 1250}, {"Item": "Ink", "Due": "2025-04-05", "amount": null},
+    ]);
+    assert_eq!(browser.call("table", arguments)["rows"], expected);
 }

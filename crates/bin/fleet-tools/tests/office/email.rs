@@ -123,13 +123,18 @@ fn attachments_have_the_bytes_that_python_reads() {
         assert_eq!(message["text"], expected["text"]);
         assert_eq!(each(files, "name"), each(expected_files, "name"));
         for (index, file) in files.as_array().expect("a list").iter().enumerate() {
-            let bytes = fs::read(daemon.path().join(file["path"].as_str().expect("a path"))).expect("it is saved");
+            assert_eq!(file["damaged"], expected_files[index]["damaged"], "{file}");
+            let Some(path) = file["path"].as_str() else {
+                let name = format!("`{}`", file["name"].as_str().expect("a name"));
+                assert!(message["error"].is_string() && message["warnings"].to_string().contains(&name), "{message}");
+                continue;
+            };
+            assert_eq!(file["damaged"], false, "a damaged file is not saved");
+            let bytes = fs::read(daemon.path().join(path)).expect("it is saved");
             let actual = json!({"name": file["name"], "charset": file["charset"], "damaged": file["damaged"],
                 "base64": STANDARD.encode(&bytes)});
             assert_eq!(actual, expected_files[index], "{file}");
             assert_eq!(file["size"], bytes.len());
-            let name = format!("`{}`", file["name"].as_str().expect("a name"));
-            assert_eq!(file["damaged"], message["warnings"].to_string().contains(&name), "{message}");
         }
     }
 }

@@ -69,30 +69,12 @@ fn at(habit: &str, more: Value) -> Value {
 }
 
 #[test]
-fn message_that_is_not_delivered_is_named_and_blocks_no_other() {
+fn message_that_is_not_delivered_fails_the_call_unless_gone() {
     let mut email = Client::start("email");
-    for (habit, uids, place) in [
-        ("withheld", [2, 1], json!("message 3")),
-        ("damaged", [3, 1], json!("message 2")),
-        ("gone", [3, 1], Value::Null),
-    ] {
-        let result = email.call("read", at(habit, json!({"limit": 2})));
-        assert_eq!(
-            (each(&result["messages"], "uid"), &result["warningDetails"][0]["place"]),
-            (json!(uids), &place),
-            "{habit}"
-        );
+    for (habit, words) in [("withheld", "message 3, but does not deliver it"), ("damaged", "message 2")] {
+        email.fails("read", at(habit, json!({"limit": 2})), "communication 503", words);
     }
-    email.fails("read", at("withheld", json!({"uid": 3, "uidValidity": 14})), "runtime 500", "does not deliver it");
-}
-
-#[test]
-fn pages_around_a_withheld_message_do_not_overlap() {
-    let mut email = Client::start("email");
-    let mut page = |offset: usize| {
-        each(&email.call("read", at("damaged", json!({"limit": 2, "offset": offset})))["messages"], "uid")
-    };
-    assert_eq!([page(0), page(2)], [json!([3]), json!([1])]);
+    assert_eq!(each(&email.call("read", at("gone", json!({"limit": 2})))["messages"], "uid"), json!([3, 1]));
 }
 
 #[test]
@@ -114,9 +96,5 @@ fn search_outside_ascii_works_without_the_server() {
 #[test]
 fn change_names_the_messages_that_are_missing() {
     let result = Client::start("email").call("mark", at("ok", json!({"uid": [2, 9], "as": "read"})));
-    let text = "the folder does not have these messages, so they were skipped: 9";
-    assert_eq!(
-        result,
-        json!({"count": 1, "warnings": [text], "warningDetails": [{"kind": "unconfirmed", "text": text, "place": null}]})
-    );
+    assert_eq!(result, json!({"count": 1, "skipped": [9]}));
 }

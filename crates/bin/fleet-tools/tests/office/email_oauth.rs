@@ -148,6 +148,6 @@ fn sign_in_outlasts_jobs_with_a_token_folder() {
     for file in fs::read_dir(daemon.path().join("tokens")).expect("the folder exists").flatten() {
         assert!(!String::from_utf8_lossy(&fs::read(file.path()).expect("a file")).contains(&token));
     }
-    account["oauth"]["tokenFolder"] = Value::Null;
+    account["oauth"] = with(&account["oauth"], json!({"tokenFolder": null}));
     client("email", daemon.path()).fails("read", account, DENIED, "set `tokenFolder`");
 }

@@ -141,16 +141,3 @@ fn messages_wait_during_an_outage() {
     let wrapped = with(&reader.account, json!({"server": format!("imaps://127.0.0.1:{port}")}));
     reader.email.fails("poll", wrapped, "communication 503", "does not begin with TLS");
 }
-
-#[test]
-#[ignore = "needs dovecot"]
-fn null_cursor_has_a_warning() {
-    let (daemon, port, _) = start_dovecot(|daemon| deliver(daemon, 1, 0, "Subject: 1"));
-    let mut reader = Reader::new(&daemon, port);
-    let first = reader.email.call("poll", reader.arguments());
-    assert!(first["warnings"].to_string().contains("`cursor` is null"), "{first}");
-
-    for arguments in [json!({}), json!({"cursor": ""}), json!({"cursor": first["cursor"]})] {
-        assert_eq!(reader.email.call("poll", with(&reader.account, arguments))["warnings"], Value::Null);
-    }
-}

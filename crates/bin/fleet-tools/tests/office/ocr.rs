@@ -56,7 +56,7 @@ fn pages_of_tiff_and_pdf_files_are_recognized() {
     assert_eq!(json!([result["pagesWithoutText"], result["pageCount"]]), json!([[2], 3]));
     ocr.fails("text", json!({"path": "three.tif", "pages": 4}), INVALID, "no page 4");
 
-    client("pdf", folder.path()).fails("text", json!({"path": "two.pdf"}), INVALID, "`ocr.text`");
+    client("pdf", folder.path()).fails("tables", json!({"path": "two.pdf"}), INVALID, "`ocr.text`");
     let encrypt = ["--encrypt", "sesame", "owner", "256", "--", "two.pdf", "locked.pdf"];
     run(Command::new(installed("qpdf")).args(encrypt).current_dir(&folder));
     let result = ocr.call("words", json!({"path": "locked.pdf", "password": "sesame", "pages": 2}));
@@ -86,13 +86,12 @@ fn illegible_and_damaged_scans_are_refused() {
 
 #[test]
 #[ignore = "needs tesseract and Pillow"]
-fn smudged_amount_on_a_legible_page_has_a_warning() {
+fn smudged_amount_on_a_legible_page_is_uncertain() {
     let (_folder, mut ocr) = scans();
-    assert_eq!(ocr.call("text", json!({"path": "upright.png"})).get("warnings"), None);
+    assert_eq!(ocr.call("text", json!({"path": "upright.png"}))["uncertainWords"], json!([]));
     for tool in ["text", "words"] {
         let result = ocr.call(tool, json!({"path": "smudged.png"}));
-        let warning = &result["warningDetails"][0];
-        assert_eq!(json!([warning["kind"], warning["place"]]), json!(["ambiguous", "page 1"]), "{result}");
+        assert_eq!(result["uncertainWords"][0]["page"], 1, "{result}");
     }
 }
 
@@ -121,4 +120,34 @@ fn short_columns_and_single_digits_are_not_lost() {
 fn ocr_is_not_offered_without_tesseract() {
     let mut ocr = Client::start_with("ocr", program().env("PATH", ""));
     assert_eq!(ocr.request("tools/list", json!({}))["tools"], json!([]));
+}
+
+#[test]
+#[ignore = "needs tesseract, pdftoppm, Pillow and reportlab"]
+fn pdf_pages_keep_their_own_text_and_scans_are_read() {
+    let (folder, mut ocr) = scans();
+    let mut pdf = client("pdf", folder.path());
+    let expected = json!(["Empfänger Müller DE00", format!("{INVOICE}\nScanned l0O1"), ""]);
+    let result = pdf.call("text", json!({"path": "mixed.pdf", "pages": [1, 2, 4]}));
+    assert_eq!(each(&result["pages"], "text"), expected);
+    assert_eq!(json!([result["recognizedPages"], result["pagesWithoutText"]]), json!([[2], [4]]));
+    let area = json!({"left": 300, "top": 100, "width": 80, "height": 15});
+    assert_eq!(pdf.call("words", json!({"path": "mixed.pdf", "pages": 2, "area": area}))["words"][0]["text"], "418.00");
+
+    let pages = ocr.call("text", json!({"path": "mixed.pdf", "pages": [1, 3]}))["pages"].take();
+    assert_eq!(pages[0]["text"], expected[0]);
+    let text = pages[1]["text"].as_str().unwrap();
+    assert!(text.starts_with("Receipt l0O1\n") && text.ends_with("89.00"), "{text}");
+    let recognized = ocr.call("text", json!({"path": "mixed.pdf", "pages": 1, "ignoreText": true, "minConfidence": 0}));
+    assert!(recognized["confidence"].as_f64() < Some(100.0), "{recognized}");
+}
+
+#[test]
+#[ignore = "needs Pillow and reportlab"]
+fn scanned_page_is_an_error_without_tesseract() {
+    let (folder, _) = scans();
+    let mut pdf = Client::start_with("pdf", program().env("PATH", "").current_dir(&folder));
+    let outcome = pdf.outcome("text", json!({"path": "mixed.pdf"}));
+    assert!(outcome.message.contains("page 2 needs text recognition"), "{outcome:?}");
+    assert_eq!(pdf.call("text", json!({"path": "mixed.pdf", "pages": 1}))["text"], "Empfänger Müller DE00");
 }

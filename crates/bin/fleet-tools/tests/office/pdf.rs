@@ -4,6 +4,7 @@ mod crafted;
 mod forms;
 mod judged;
 mod omitted;
+mod pictures;
 mod tables;
 
 use std::fs;
@@ -74,10 +75,12 @@ fn pages_keep_their_text_through_split_and_merge() {
     let parts = pdf.call("split", json!({"path": "a.pdf", "to": "parts", "every": 2}));
     assert_eq!(parts["files"], json!(["parts/a-1.pdf", "parts/a-2.pdf"]));
     pdf.call("pages", json!({"path": "locked/a.pdf", "password": "sesame", "pages": 1, "to": "first.pdf"}));
-    pdf.call("merge", json!({"from": ["parts/a-2.pdf", "parts/a-1.pdf", "first.pdf"], "to": "all.pdf"}));
-    let pages = &pdf.call("text", json!({"path": "all.pdf"}))["pages"];
+    let from = ["parts/a-2.pdf", "parts/a-1.pdf", "first.pdf"];
+    pdf.call("merge", json!({"from": from, "password": "sesame", "to": "all.pdf"}));
+    let pages = &pdf.call("text", json!({"path": "all.pdf", "password": "sesame"}))["pages"];
     assert_eq!(each(pages, "text"), json!(["Zoë", "Invoice 17", "office: 12,50 €", "Invoice 17"]));
-    let first = Document::load(office.path().join("first.pdf")).expect("a PDF file");
+    pdf.call("pages", json!({"path": "a.pdf", "pages": 1, "to": "open.pdf"}));
+    let first = Document::load(office.path().join("open.pdf")).expect("a PDF file");
     let is_page = |object: &&Object| matches!(object.type_name(), Ok(b"Page"));
     assert_eq!(first.objects.values().filter(is_page).count(), 1, "a link must not bring its target along");
 
@@ -114,5 +117,5 @@ fn broken_and_textless_pages_fail_with_a_hint() {
     }
     write_page(&folder.path().join("scan.pdf"), "0 0 9 9 re f");
     pdf.call("pages", json!({"path": "scan.pdf", "pages": [1, 1], "to": "twice.pdf"}));
-    pdf.fails("text", json!({"path": "twice.pdf"}), INVALID, "OCR");
+    pdf.fails("text", json!({"path": "twice.pdf"}), INVALID, "show no text");
 }

@@ -22,6 +22,8 @@ def create(path, gap):
         sheet, other = book.add_worksheet("P&L"), book.add_worksheet("Sums")
         for row in range(1, 7):
             sheet.write_row(moved(f"A[{row}]"), [f"item {row}", row, moved(f"=B[{row}]*$B$[6]")])
+        for row in range(4, 4 + int(gap)):
+            sheet.write(f"C{row}", moved(f"=B{row}*$B$[6]"))
         sheet.write(moved("B[7]"), moved("=SUM(B1:B[6])"))
         sheet.write_array_formula(moved("D[5]:D[6]"), moved("{=B[5]:B[6]*2}"))
         sheet.autofilter(moved("A1:C[6]"))

@@ -4,6 +4,7 @@ import random
 from pathlib import Path
 
 from PIL import Image, ImageDraw, ImageFilter, ImageFont, ImageOps
+from reportlab.pdfgen.canvas import Canvas
 
 FONT = ImageFont.truetype("/usr/share/fonts/truetype/dejavu/DejaVuSans.ttf", 36)
 ORIENTATION = 274
@@ -66,3 +67,16 @@ german.copy().save("two.pdf", save_all=True, append_images=[sideways], resolutio
 for name in ["upright.png", "photo.jpg", "three.tif"]:
     data = Path(name).read_bytes()
     Path(f"cut-{name}").write_bytes(data[: len(data) * 2 // 3])
+
+# A page with exact text, a scan with a footer, and a page with both text and a small image.
+mixed = Canvas("mixed.pdf", pagesize=(384, 168))
+mixed.drawString(24, 100, "Empfänger Müller DE00")
+mixed.showPage()
+mixed.drawImage("upright.png", 0, 0, 384, 168)
+mixed.drawString(24, 10, "Scanned l0O1")
+mixed.showPage()
+mixed.drawString(24, 140, "Receipt l0O1")
+mixed.drawImage("receipt.png", 24, 10, 240, 104)
+mixed.showPage()
+mixed.showPage()
+mixed.save()

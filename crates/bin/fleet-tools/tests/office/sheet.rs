@@ -13,7 +13,7 @@ use crate::client::Client;
 
 const INVALID: &str = "validation 400";
 /// All sheets, as they appear on the screen.
-const AS_SHOWN: &str = "csv:Text - txt - csv (StarCalc):59,34,76,1,,0,false,true,true,false,false,-1";
+pub(super) const AS_SHOWN: &str = "csv:Text - txt - csv (StarCalc):59,34,76,1,,0,false,true,true,false,false,-1";
 
 const STYLES: &str = r##"
 <number:date-style style:name="dmy"><number:day number:style="long"/><number:text>.</number:text>
@@ -69,12 +69,12 @@ fn libreoffice_and_the_tools_read_each_other() {
     let before = Xlsx::load(&office.path().join("a.xlsx"));
     check_stale_results(&mut sheet);
     let rows = json!([{"text": "=1+1", "day": {"date": "2025-01-02"}, "sum": {"formula": "=1+1"}, "id": 1234567890123456789_u64}]);
-    sheet.call("write", json!({"path": "new.xlsx", "sheet": "New", "rows": rows}));
+    sheet.call("write", json!({"path": "new.xlsx", "sheet": "New", "rows": rows, "formulas": ["sum"]}));
 
     office.convert(&["a.xlsx", "new.xlsx"], AS_SHOWN, "shown");
     let shown = |name: &str| fs::read_to_string(office.path().join("shown").join(name)).expect("LibreOffice read it");
     let orders = shown("a-Orders.csv");
-    assert!(orders.ends_with("Zoë & Co;31.03.2025;1.50;TRUE;8:00;3;ok\n007;01.04.2025;4.00;;;;\n"), "{orders}");
+    assert!(orders.ends_with("Zoë & Co;31.03.2025;1.50;TRUE;8:00;3;ok\n007;01.04.2025;4.00;;;8;\n"), "{orders}");
     assert_eq!(shown("a-All sums.csv"), "5.5;6.5\n");
     assert_eq!(shown("new-New.csv"), "text;day;sum;id\n=1+1;2025-01-02;2;1234567890123456789\n");
     let (old, new) = (before.part(SHEET), Xlsx::load(&office.path().join("a.xlsx")));
@@ -84,8 +84,7 @@ fn libreoffice_and_the_tools_read_each_other() {
 
 fn check_reading(sheet: &mut Client, folder: &Path, path: &str) {
     assert_eq!(sheet.call("sheets", json!({"path": path}))["sheets"], json!(["Orders", "All sums"]));
-    sheet.fails("read", json!({"path": path}), INVALID, "`firstRow`");
-    let mut read = sheet.call("read", json!({"path": path, "firstRow": 2}));
+    let mut read = sheet.call("read", json!({"path": path}));
     // LibreOffice saves a boolean in xls as a formula with a number as its result.
     if path.ends_with(".xls") && read["rows"][0]["Paid"] == 1 {
         read["rows"][0]["Paid"] = true.into();

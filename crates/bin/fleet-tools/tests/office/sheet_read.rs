@@ -14,9 +14,9 @@ fn exports_are_read_whatever_their_extension() {
     let mut sheet = client("sheet", folder.path());
     let page = "<table><tr><th>a<th>b<tr><td rowspan=2>x<td>1<tr><td>2<tr hidden><td>y<td>3</table>";
     fs::write(folder.path().join("a.xls"), page).expect("it is written");
-    let read = sheet.call("read", json!({"path": "a.xls", "fillMerged": true, "skipHiddenRows": true}));
+    let read = sheet.call("read", json!({"path": "a.xls", "skipHiddenRows": true}));
     assert_eq!(json!([read["format"], read["rows"]]), json!(["html", [{"a": "x", "b": "1"}, {"a": "x", "b": "2"}]]));
-    assert!(read["warnings"][0].as_str().is_some_and(|text| text.contains("is a web page")), "{read}");
+    sheet.fails("read", json!({"path": "a.xls", "columns": ["sum"]}), "validation 400", "no column `sum`");
     fs::write(folder.path().join("a.xls"), b"a:b\n\x81:2\n").expect("it is written");
     let read = sheet.call("read", json!({"path": "a.xls", "separator": ":", "encoding": "cp850"}));
     assert_eq!(read["rows"], json!([{"a": "ü", "b": "2"}]));
@@ -37,15 +37,15 @@ fn failed_download_is_not_an_empty_table() {
 }
 
 #[test]
-fn sheet_of_notes_before_the_data_has_a_warning() {
+fn sheet_of_notes_does_not_pass_for_the_data() {
+    let folder = TempDir::new().expect("a folder");
     let notes = Xlsx::new(&["Read me", "The data is on the next sheet"]);
-    for (other, is_doubted) in [(["id|sum", "A|1"].as_slice(), true), (&[], false)] {
-        let folder = TempDir::new().expect("a folder");
-        notes.clone().with_other_sheet(other).save(&folder.path().join("a.xlsx"));
-        let mut sheet = client("sheet", folder.path());
+    notes.clone().with_other_sheet(&["id|sum", "7|1"]).save(&folder.path().join("a.xlsx"));
+    notes.with_other_sheet(&[]).save(&folder.path().join("b.xlsx"));
+    let mut sheet = client("sheet", folder.path());
 
-        let read = sheet.call("read", json!({"path": "a.xlsx"}));
-        assert_eq!(read["warningDetails"][0]["kind"] == "ambiguous", is_doubted, "{read}");
-        assert!(sheet.call("read", json!({"path": "a.xlsx", "sheet": read["sheet"]}))["warnings"].is_null());
-    }
+    sheet.fails("read", json!({"path": "a.xlsx"}), "validation 400", "has a table; set `sheet` to one of");
+    let read = sheet.call("read", json!({"path": "a.xlsx", "columns": [{"name": "ID", "type": "text"}]}));
+    assert_eq!(read["rows"], json!([{"ID": "7", "sum": 1}]));
+    assert_eq!(sheet.call("read", json!({"path": "b.xlsx"}))["columns"], json!(["Read me"]));
 }

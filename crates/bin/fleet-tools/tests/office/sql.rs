@@ -234,10 +234,16 @@ fn mariadb_keeps_values_and_transactions() {
     database.check_transactions(&mut other, "SELECT SLEEP(1000)");
     let count = "SELECT count(*) FROM information_schema.processlist WHERE id = NUMBER";
     database.check_broken_connections(&mut other, ["SELECT CONNECTION_ID()", "KILL ID", count]);
-    database.check_login();
     assert_ne!(database.call("query", "SHOW STATUS LIKE 'Ssl_cipher'", json!({}))["rows"][0]["Value"], "");
     database.begin();
-    database.fails("CREATE TABLE u (id SERIAL)", json!({}), LOST, "has committed the transaction");
+    database.call("execute", "DELETE FROM t", json!({}));
+    for sql in ["CREATE TABLE u (id SERIAL)", "# empty it\ntruncate t", "/* old */ DROP TABLE t"] {
+        database.fails(sql, json!({}), INVALID, "would commit the transaction");
+    }
+    database.call("execute", "CREATE TEMPORARY TABLE v (id INT)", json!({}));
     database.client.call("rollback", json!({}));
+    assert_eq!(database.ids(), json!([1, 2, 3, 6]));
+    database.call("execute", "CREATE TABLE u (id SERIAL)", json!({}));
     assert_eq!(database.call("execute", "INSERT INTO u VALUES ()", json!({}))["lastInsertId"], 1);
+    database.check_login();
 }

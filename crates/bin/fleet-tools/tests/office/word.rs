@@ -91,7 +91,7 @@ fn placeholder_is_found_wherever_runs_split_it() {
 
 #[test]
 fn values_stay_text() {
-    let values = json!({"a": "{{b}} </w:t>&amp;\r\n\tx ", "b": null, "No. of days": 3});
+    let values = json!({"a": "{{b}} </w:t>&amp;\r\n\tx ", "b": "", "No. of days": 3});
     let (text, file) = Template::new(&paragraphs(&["{{a}}{{b}}{{No. of days}}"])).fill(values);
     assert_eq!(text, "{{b}} </w:t>&amp;\n\tx 3");
     file.assert_has(BODY, &["<w:br/>", "<w:tab/>"]);
@@ -153,6 +153,7 @@ fn wrong_values_are_refused() {
     let mut template = Template::new(&paragraphs(&["{{#rows}}{{name}}{{/rows}}"]));
     template.refuses(json!({}), "`{{#rows}}` has no value");
     template.refuses(json!({"name": "x", "rows": [{"name": "a"}, {}]}), "`{{name}}` has no value in item 2 of `rows`");
+    template.refuses(json!({"rows": [{"name": null}]}), "`{{name}}` in item 1 of `rows`: the value is null");
     template.refuses(json!({"rows": [{"name": [1]}]}), "the value is a list");
     template.refuses(json!({"rows": [{"name": "\u{1}"}]}), "U+0001");
     for (to, cause) in [("./in.docx", "the template itself"), ("out.pdf", "end `to` with `.docx`")] {
@@ -206,11 +207,41 @@ fn read_accepts_changes_and_keeps_columns_in_place() {
 }
 
 #[test]
-fn read_warns_about_omitted_symbols_and_equations() {
-    for (run, warns) in [("<r><sym/></r>", true), ("<oMath/>", true), ("<del><r><sym/></r></del>", false)] {
+fn read_shows_symbols_and_marks_equations() {
+    for (run, text) in [
+        (r#"<r><sym w:font="Wingdings" w:char="F0FE"/><sym w:font="Symbol" w:char="F0B3"/></r>"#, "☑≥"),
+        (r#"<r><rPr><rFonts w:ascii="Symbol"/></rPr><t>mW~</t></r>"#, "μΩ∼"),
+        (r#"<r><sym w:font="Webdings" w:char="F021"/></r>"#, "[symbol]"),
+        ("<r><fldChar><ffData><checkBox><checked/></checkBox></ffData></fldChar></r>", "☒"),
+        ("<oMath><r><t>x</t></r></oMath>", "[equation]"),
+        ("<del><r><sym/></r></del>", ""),
+    ] {
         let content = Template::new(&format!("<p>{run}</p>")).server.call("read", json!({"path": "in.docx"}));
-        assert_eq!(content["warnings"].is_array(), warns, "{run}");
+        assert_eq!(content["text"], text);
     }
+}
+
+#[test]
+fn fields_that_depend_on_the_text_are_marked() {
+    let code = "<instrText> T</instrText><instrText>OC</instrText>";
+    let contents = format!(r#"<r><fldChar w:fldCharType="begin"/>{code}<fldChar w:fldCharType="end"/></r>"#);
+    let body = format!(r#"<p>{contents}<fldSimple w:instr="REF a"/><fldSimple w:instr="PAGE"/></p>"#);
+    let (_, file) = Template::new(&(body + &paragraphs(&["{{a}}"]))).fill(json!({"a": 1}));
+    file.assert_has(BODY, &[r#""begin" w:dirty="true""#, r#""REF a" w:dirty="true""#, r#""PAGE"/>"#]);
+}
+
+#[test]
+#[ignore = "slow: needs python-docx and LibreOffice"]
+fn read_numbers_clauses_as_libreoffice_does() {
+    let office = LibreOffice::new();
+    office.python("documents.py", &["clauses", "clauses.docx"]);
+    let content = client("word", office.path()).call("read", json!({"path": "clauses.docx"}));
+    let lines: Vec<_> = content["text"].as_str().unwrap().lines().collect();
+    assert_eq!(lines[..3], ["Price 100", "1. Pay", "2. Deliver"]);
+
+    office.convert(&["clauses.docx"], "txt:Text", "shown");
+    let shown = fs::read_to_string(office.path().join("shown/clauses.txt")).unwrap();
+    assert_eq!(lines[1..], shown.lines().skip(1).map(str::trim).collect::<Vec<_>>());
 }
 
 #[test]
@@ -256,4 +287,23 @@ fn text_boxes_and_footnotes_are_filled() {
     office.convert(&["out.docx"], "fodt", "shown");
     let shown = fs::read_to_string(office.path().join("shown/out.fodt")).unwrap();
     assert!(["Body 1", "Note 2", "Box 3"].iter().all(|text| shown.contains(text)) && !shown.contains("{{"), "{shown}");
+}
+
+#[test]
+fn false_and_zero_hide_a_section_also_as_texts() {
+    let body = paragraphs(&["{{#late}}late{{/late}}{{^late}}paid{{/late}}"]);
+    let mut template = Template::new(&body);
+    for value in [json!("FALSE"), json!("false"), json!("0"), json!("0,00 €"), json!(" "), json!(0), json!(0.0)] {
+        assert_eq!(template.fill(json!({"late": value})).0, "paid", "{value}");
+    }
+    for value in [json!("TRUE"), json!("yes"), json!("0.5"), json!("Nora"), json!(2)] {
+        assert_eq!(template.fill(json!({"late": value})).0, "late", "{value}");
+    }
+    Template::new(&body).refuses(json!({"late": "No"}), "`No` may mean false or be a value");
+}
+
+#[test]
+fn missing_value_names_its_other_spelling() {
+    Template::new(&paragraphs(&["{{Amount}}"])).refuses(json!({"amount": 1}), "but `amount` has one");
+    Template::new(&paragraphs(&["{{a.Name}}"])).refuses(json!({"a": {"name": 1}}), "but `a.name` has one");
 }

@@ -1,5 +1,8 @@
 //! `sheet.write` appends to lists and tables.
 
+mod totals;
+mod types;
+
 use serde_json::{Value, json};
 
 use super::xlsx::{OTHER_SHEET, SHEET, STYLES, TABLE, WORKBOOK, Xlsx};
@@ -104,7 +107,7 @@ fn rows_go_beside_formulas_that_wait_for_them() {
     assert_eq!(file.read("Data", "A3:C9"), expected);
     // Neither a formula in a written column nor a sum waits for values.
     assert_eq!(file.write(json!({"append": true, "rows": [{"Sum": 1}]})).0, "A6:C6");
-    assert_eq!(Xlsx::new(&["Item|Qty|Sum", "a|1|2", "||=SUM(C2:C2)"]).open().write(two_rows()).0, "A4:C5");
+    assert_eq!(Xlsx::new(&["Item|Qty|Sum", "a|1|2", "||=SUM(C2:C2)"]).open().write(two_rows()).0, "A3:C4");
 }
 
 #[test]
@@ -115,7 +118,7 @@ fn prepared_rows_above_a_sum_are_used() {
 }
 
 #[test]
-fn list_passes_on_formats_and_filter_but_no_formulas() {
+fn list_passes_on_formats_filter_and_formulas() {
     let before = Xlsx::new(&["|Title", "", "|Day|Item|Qty|Sum", "|1|a|1|=D4"])
         .with_cell("B4", r#" s="1""#, "<v>45000</v>")
         .replace(SHEET, r#"<row r="4""#, r#"<row r="4" ht="30" customHeight="1""#)
@@ -123,7 +126,10 @@ fn list_passes_on_formats_and_filter_but_no_formulas() {
         .with_name(r#"name="_xlnm._FilterDatabase" localSheetId="0""#, "Data!$B$3:$E$4");
     let mut file = before.open();
     let (range, after) = file.write(json!({"append": true, "rows": [{"Qty": 2, "Day": "2025-03-31"}]}));
-    assert_eq!((range, file.read("Data", "B5:E5")), (json!("B5:E5"), json!([["2025-03-31", null, 2]])));
+    assert_eq!(
+        (range, file.read("Data", "B5:E5")),
+        (json!("B5:E5"), json!([["2025-03-31", null, 2, {"formula": "=D5"}]]))
+    );
     after.assert_has(SHEET, &[r#"<row r="5" ht="30" customHeight="1"><c r="B5" s="1"><v>45747<"#, r#"ref="B3:E5""#]);
     after.assert_has(WORKBOOK, &["Data!$B$3:$E$5"]);
 }
@@ -190,7 +196,7 @@ fn former_total_row_takes_the_format_of_its_column() {
 
 #[test]
 fn records_directly_below_a_table_are_continued() {
-    for before in [plain_table(&["a|1", "b|2", "x", "y|3"]), with_total(&["y|3"])] {
+    for before in [plain_table(&["a|1", "b|2", "x", "y|3"]), with_total(&["y|3|4"])] {
         let (range, after) = before.open().write(two_rows());
         assert_eq!((range, after.part(TABLE)), (json!("A6:C7"), before.part(TABLE)));
     }
@@ -210,9 +216,9 @@ fn arrays_start_in_the_first_column_of_their_table() {
 
 #[test]
 fn sum_without_a_label_is_no_prepared_row() {
-    for sum in ["||=SUM(C2:C3)|=C4*2", "||=C2+C3|=C4*2", "|||=SUM(C2:C3)|=D4*2"] {
+    for sum in ["||=SUM(C2:C3)|=C4*2", "|||=SUM(C2:C3)|=D4*2"] {
         let mut file = Xlsx::new(&["Item|Qty|Net|Gross", "a|1|=B2*5|=C2*2", "b|1|=B3*5|=C3*2", sum]).open();
-        assert_eq!(file.write(two_rows()).0, "A5:D6", "{sum}");
+        assert_eq!(file.write(two_rows()).0, "A4:D5", "{sum}");
     }
     let rows = ["Item|Qty|Net|Gross", "a|1|=B2*5|=C2*2", "||=B3*5|=C3*2", "||=SUM(C2:C3)|=C4*2"];
     Xlsx::new(&rows).open().refuses(two_rows(), "only 1 of the 2 rows fit above the sum");
@@ -224,9 +230,9 @@ fn sum_without_a_label_is_no_prepared_row() {
 fn only_the_last_section_takes_new_rows() {
     let january = ["Item|Qty|Net", "a|1|=B2*5", "||=B3*5", "January||=SUM(C2:C3)"];
     let cases: [(&[&str], &str); 4] = [
-        (&["b|2"], "A6:C6"),
+        (&["b|2|10"], "A6:C6"),
         (&["b||=B5*5"], "A6:C6"),
-        (&["b|2|=B5*5", "February||=SUM(C5:C5)"], "A7:C7"),
+        (&["b|2|=B5*5", "February||=SUM(C5:C5)"], "A6:C6"),
         (&["b|2|=B5*5", "||=B6*5", "February||=SUM(C5:C6)"], "A6:C6"),
     ];
     for (february, range) in cases {
@@ -293,7 +299,7 @@ fn empty_table_gives_its_formats_to_the_first_rows() {
     let columns = r#"<tableColumn name="Day" dataDxfId="0"/><tableColumn name="Share" dataDxfId="1"/>
         <tableColumn name="Note" dataDxfId="2"/>"#;
     let before = Xlsx::new(&["Day|Share|Note"]).with_table(r#"ref="A1:C2" insertRow="1""#, "A1:C2", columns);
-    let rows = json!([["2025-03-31", 0.5, "2025-03-31"], ["2025-04-01", {"date": "2025-04-02"}]]);
+    let rows = json!([["2025-03-31", 0.5, {"text": "2025-03-31"}], ["2025-04-01", {"date": "2025-04-02"}]]);
     let mut file = before.replace(STYLES, "</cellXfs>", &formats).open();
     let (_, after) = file.write(json!({"append": true, "rows": rows}));
     after.assert_has(SHEET, &[r#""A2" s="3"><v>45747<"#, r#""B2" s="4"><v>0.5<"#, r#""C2" t="inlineStr""#]);
@@ -309,21 +315,4 @@ fn gap_in_the_last_row_does_not_lose_the_format() {
     let (_, after) = file.write(json!({"append": true, "rows": [["c", "2025-03-31", 5]]}));
     assert!(after.cell("B4").ends_with("<v>45747</v></c>"), "{}", after.cell("B4"));
     assert_eq!(file.read("Data", "A4:C4"), json!([["c", "2025-03-31", 5]]));
-}
-
-#[test]
-fn rows_that_a_sum_or_a_table_leaves_out_have_a_warning() {
-    let list = ["Item|Qty|Share", "a|1|=SUM(B$2:B2)", "b|2|=SUM(B$2:B3)"];
-    let table = Xlsx::new(&list).with_table(r#"ref="A1:C3""#, "A1:C3", COLUMNS);
-    let three_rows = json!([{"Item": "a", "Qty": 1}, {"Item": "b", "Qty": 2}, {"Item": "c", "Qty": 40}]);
-    for (book, arguments, place) in [
-        (Xlsx::new(&[&list[..], &["Total|=SUM(B2:B3)"]].concat()), two_rows(), json!("B4")),
-        (Xlsx::new(&list), two_rows(), Value::Null),
-        (with_total(&[]), two_rows(), Value::Null),
-        (table.clone(), json!({"clear": true, "rows": three_rows}), json!("A4")),
-        (table, json!({"clear": true, "append": true, "rows": three_rows}), Value::Null),
-    ] {
-        let (result, _) = book.open().change("write", arguments);
-        assert_eq!(result["warningDetails"][0]["place"], place, "{result}");
-    }
 }

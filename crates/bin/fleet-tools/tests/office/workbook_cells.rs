@@ -51,7 +51,7 @@ fn new_elements_take_the_prefix_and_the_strict_namespace() {
         *xml = xml.replace(MAIN, STRICT).replace(LINKS, "http://purl.oclc.org/ooxml/officeDocument/relationships");
     }
     let mut file = before.open();
-    file.write(json!({"rows": [["a", {"date": "2025-01-02"}, {"formula": "A1"}]], "at": "A2"}));
+    file.write(json!({"rows": [["a", {"date": "2025-01-02"}, {"formula": "A1"}]], "at": "A2", "formulas": ["3"]}));
     let (_, after) = file.write(json!({"sheet": "<New> & \"old\"", "cells": {"A1": true}}));
     for part in [SHEET, STYLES, WORKBOOK] {
         assert!(after.part(part).split('<').skip(1).all(|tag| tag.starts_with("x:") || tag.starts_with("/x:")));
@@ -118,10 +118,11 @@ fn entries_that_excel_would_reject_or_hide_are_refused() {
     file.refuses(json!({"cells": {"A2": 5}}), "A2 is part of the array formula in A1:A2");
     file.refuses(json!({"cells": {"B2": 1, "E2": 1, "C3": 5}}), "C3 is hidden in the merged cells C2:D3; write to C2");
     for (formula, cause) in [("SUM(1;2)", "`,`"), ("SUM(1", "partner"), ("\"a", "partner"), ("[@a]", "#This Row")] {
-        file.refuses(json!({"cells": {"F1": {"formula": formula}}}), cause);
+        file.refuses(json!({"cells": {"F1": {"formula": formula}}, "formulas": ["F1"]}), cause);
     }
     let formula = json!({"formula": "SUM({1;2},'P&L''s'!A1)&\";(\"\"\""});
-    let (_, after) = file.write(json!({"cells": {"A1": 4, "A2": 5, "C2": 6, "D2": null, "F1": formula}}));
+    let (_, after) =
+        file.write(json!({"cells": {"A1": 4, "A2": 5, "C2": 6, "D2": null, "F1": formula}, "formulas": ["F1"]}));
     assert_eq!(after.cell("A1"), r#"<c r="A1"><v>4</v></c>"#);
 }
 
@@ -132,7 +133,8 @@ fn table_follows_its_header_and_its_total_row() {
     file.refuses(json!({"cells": {"B1": "Count"}}), "a formula uses the column `Qty`");
     file.refuses(json!({"cells": {"A1": "qty"}}), "two columns");
     file.refuses(json!({"cells": {"A1": null}}), "A1 names a column of the table `Sales`");
-    let (_, after) = file.write(json!({"cells": {"A1": 2025, "A3": "Sum", "B3": {"formula": "B2"}}}));
+    let (_, after) =
+        file.write(json!({"cells": {"A1": 2025, "A3": "Sum", "B3": {"formula": "B2"}}, "formulas": ["B3"]}));
     after.assert_has(TABLE, &[r#"name="2025" totalsRowLabel="Sum"/>"#, r#""custom"><totalsRowFormula>B2<"#]);
     assert_eq!(file.read("Data", "A1"), json!([["2025"]]));
     let (_, after) = file.write(json!({"clear": true, "cells": {"B1": "Net\nsum"}}));
@@ -166,16 +168,16 @@ fn incomplete_formulas_are_refused() {
         ("=Sales[ @Qty]", "#This Row"),
     ];
     for (formula, cause) in cases {
-        file.refuses(json!({"cells": {"A1": {"formula": formula}}}), cause);
+        file.refuses(json!({"cells": {"A1": {"formula": formula}}, "formulas": ["A1"]}), cause);
     }
     for formula in ["=-B2*-1E+2%/2", "=IF(B2<>1,,B2>=-1)<=(1)", "=#REF!*2&#DIV/0!", "=SUM({-1,2}*2,(B1,B2))"] {
-        file.write(json!({"cells": {"A1": {"formula": formula}}}));
+        file.write(json!({"cells": {"A1": {"formula": formula}}, "formulas": ["A1"]}));
         assert_eq!(file.read("Data", "A1"), json!([[{"formula": formula}]]));
     }
 }
 
 #[test]
-fn formula_that_is_not_listed_has_a_warning_or_is_refused() {
+fn formula_that_is_not_listed_is_refused() {
     let mut file = Xlsx::new(&[]).open();
     let sum = json!({"formula": "=1+1"});
     for (mut arguments, place) in [
@@ -185,28 +187,18 @@ fn formula_that_is_not_listed_has_a_warning_or_is_refused() {
         (json!({"rows": [[1, sum]]}), "2"),
     ] {
         let cause = format!("`{place}` is a formula");
-        assert!(file.change("write", arguments.clone()).0["warnings"].to_string().contains(&cause));
+        file.refuses(arguments.clone(), &cause);
 
         arguments["formulas"] = json!(["id"]);
         file.refuses(arguments.clone(), &cause);
 
         arguments["formulas"] = json!([place]);
-        assert!(file.change("write", arguments).0["warnings"].is_null());
+        Xlsx::new(&[]).open().write(arguments).1.assert_has(SHEET, &["<f>1+1</f>"]);
     }
 
     file.refuses(json!({"rows": [[1, sum]], "formulas": ["B"]}), "letters and addresses name no column");
 
-    let (result, _) = file.change("write", json!({"cells": {"B2": sum, "C2": sum}}));
-    assert!(result["warnings"][0].as_str().is_some_and(|text| text.contains(r#"`formulas: ["B2","C2"]`"#)), "{result}");
-}
-
-#[test]
-fn formula_that_reaches_outside_has_its_own_warning() {
-    let mut file = Xlsx::new(&[]).open();
-    for (formula, warns) in [("=_xlfn.webservice(B1)", true), ("=app|'topic'!B1", true), ("=B1&\"|RTD()\"", false)] {
-        let (result, _) = file.change("write", json!({"cells": {"A1": {"formula": formula}}}));
-        assert_eq!(result["warnings"].to_string().contains("A1 contacts a server"), warns, "{formula}");
-    }
+    file.refuses(json!({"cells": {"B2": sum, "C2": sum}}), r#"`formulas: ["B2","C2"]`"#);
 }
 
 #[test]

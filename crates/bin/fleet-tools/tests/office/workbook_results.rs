@@ -104,7 +104,7 @@ fn calculation_is_requested_only_for_missing_results() {
 #[test]
 fn placeholders_go_where_a_calculation_needs_them() {
     let before = Xlsx::new(&["1|=2|=B1|=A1+C1|=3|=4"]).replace(WORKBOOK, "<calcPr", r#"<calcPr fullCalcOnLoad="1""#);
-    let (_, after) = before.open().write(json!({"cells": {"A1": 2, "G1": {"formula": "F1"}}}));
+    let (_, after) = before.open().write(json!({"cells": {"A1": 2, "G1": {"formula": "F1"}}, "formulas": ["G1"]}));
     let has_result = ["B1", "C1", "D1", "E1", "F1"].map(|cell| after.cell(cell).contains("<v>"));
     assert_eq!(has_result, [false, false, false, true, false]);
 }

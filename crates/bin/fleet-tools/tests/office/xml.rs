@@ -78,7 +78,9 @@ fn invoice_lines_become_rows() {
     ]);
     assert_eq!(xml.call("query", with(&query, json!({"fields": fields}))), json!({"rows": rows, "count": 2}));
     xml.fails("query", with(&query, json!({"fields": {"note": "cbc:Note"}})), INVALID, "row 1: it has 2 matches");
-    let mut find = |xpath| xml.call("query", json!({"content": UBL, "xpath": xpath, "variables": {"id": "' or '1"}}));
+    let mut find = |xpath| {
+        xml.call("query", json!({"content": UBL, "xpath": xpath, "single": false, "variables": {"id": "' or '1"}}))
+    };
     assert_eq!(find("//cbc:ID"), json!({"values": ["0017"], "value": "0017", "count": 1}));
     let notes = find("//cbc:Note");
     assert_eq!(json!([notes["values"], notes["value"], notes["count"]]), json!([["a", "b"], null, 2]));
@@ -92,7 +94,10 @@ fn namespaces_never_silently_match_nothing() {
     let soap = r#"<S:Envelope xmlns:S="urn:soap" xmlns:n="urn:1"><S:Body><n:a>1</n:a><n:a xmlns:n="urn:2">2</n:a>
         <Sum xmlns="urn:3" xmlns:S="urn:soap">3</Sum></S:Body></S:Envelope>"#;
     let query = |xpath| json!({"content": soap, "xpath": xpath, "namespaces": {"soap": "urn:soap", "two": "urn:2"}});
-    assert_eq!(xml.call("query", query("/soap:Envelope/S:Body/Sum | //two:a"))["values"], json!(["2", "3"]));
+    assert_eq!(
+        xml.call("query", with(&query("/soap:Envelope/S:Body/Sum | //two:a"), json!({"single": false})))["values"],
+        json!(["2", "3"])
+    );
     xml.fails("query", query("//Body"), INVALID, "write `S:Body`");
     xml.fails("query", query("//env:Body"), INVALID, "`env` is unknown");
     xml.fails("query", query("//n:a"), INVALID, "urn:1 and urn:2");
@@ -267,8 +272,21 @@ fn single_demands_exactly_one_match() {
     xml.fails("query", query("//t"), INVALID, "has 2 matches");
     xml.fails("query", query("//u"), INVALID, "has 0 matches");
 
-    let several = xml.call("query", json!({"path": "a.xml", "xpath": "//t"}));
-    assert_eq!(json!([several["value"], several["warningDetails"][0]["kind"]]), json!([null, "ambiguous"]));
+    xml.fails("query", json!({"path": "a.xml", "xpath": "//t"}), INVALID, "set `single: false`");
     let list = xml.call("query", json!({"path": "a.xml", "xpath": "//t", "single": false}));
     assert_eq!(json!([list["values"], list["warnings"]]), json!([["1", "2"], null]));
+}
+
+#[test]
+fn name_in_another_letter_case_is_refused() {
+    let (mut xml, _folder) = start();
+    for (arguments, cause) in [
+        (json!({"xpath": "//invoice"}), "write `Invoice`"),
+        (json!({"xpath": "//cac:Item", "fields": {"name": "cbc:name"}}), "write `Name`"),
+        (json!({"xpath": "//@currencyId"}), "write `currencyID`"),
+        (json!({"xpath": "//Item"}), "only with a prefix"),
+    ] {
+        xml.fails("query", with(&json!({"content": UBL}), arguments), INVALID, cause);
+    }
+    assert_eq!(xml.call("query", json!({"content": UBL, "xpath": "//cbc:Missing"}))["count"], 0);
 }

@@ -72,7 +72,7 @@ fn recorded_fields_replay_and_keep_their_secrets() {
         "{terminal}"
     );
     let calls = calls(&user);
-    assert_eq!(calls[1], ("type".into(), json!({"label": "User", "exact": true, "strict": true, "value": "Ada: #1"})));
+    assert_eq!(calls[1], ("type".into(), json!({"label": "User", "exact": true, "value": "Ada: #1"})));
     let selectors: Vec<_> = calls.iter().filter_map(|(_, arguments)| arguments["selector"].as_str()).collect();
     let pay = r#"tr:has(:text-is("INV-11")) >> role=button[name="Pay"]"#;
     assert_eq!(selectors, [r#"role=group[name="Email"] >> label="Yes""#, pay], "{workflow}");

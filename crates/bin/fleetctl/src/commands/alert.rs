@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use fleet_core::{ErrorKind, Timestamp};
+use fleet_operations::alerts::views::{AlertRule, Alerts, Silence};
 use fleet_operations::input::Moment;
-use fleet_operations::views::alert::{AlertRule, Alerts, Silence};
 use fleet_operations::{Nothing, alerts};
 
 use crate::error::Failure;
@@ -81,15 +81,9 @@ enum Command {
         comment: Option<String>,
     },
     /// End a silence
-    Unsilence {
-        /// Id of the silence, as `alert list` shows it
-        silence: String,
-    },
+    Unsilence(alerts::WhichSilence),
     /// Send a test to the receivers; exit code 1 if one does not accept it
-    Test {
-        /// Name of one receiver [default: all]
-        receiver: Option<String>,
-    },
+    Test(alerts::Test),
     /// Add, change and delete receivers: webhooks, Slack, email and PagerDuty
     #[command(subcommand, after_help = receiver::EXAMPLES)]
     Receiver(Box<receiver::Command>),
@@ -129,12 +123,12 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
                 warn_of_unknown_names(&silence.matchers, &known.rules);
             }
         }
-        Command::Unsilence { silence } => {
-            let silence = session.run(alerts::UNSILENCE, site, alerts::WhichSilence { silence }).await?;
+        Command::Unsilence(which) => {
+            let silence = session.run(alerts::UNSILENCE, site, which).await?;
             render::data(session.format, &silence, || "The silence has ended.".to_owned())?;
         }
-        Command::Test { receiver } => {
-            let tested = session.run(alerts::TEST, site, alerts::Test { receiver }).await?;
+        Command::Test(test) => {
+            let tested = session.run(alerts::TEST, site, test).await?;
             let rows = tested.receivers.iter().cloned();
             let rows =
                 rows.map(|one| vec![one.name, one.type_name, one.error.unwrap_or_else(|| "accepted".to_owned())]);

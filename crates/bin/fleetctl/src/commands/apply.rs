@@ -7,8 +7,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::folders::{Application, Plan, secret_variable};
-use fleet_operations::views::folder::FolderReport;
+use fleet_operations::workflows::folders::views::FolderReport;
+use fleet_operations::workflows::folders::{Application, Plan, secret_variable};
 
 use super::confirm;
 use crate::error::{Failure, invalid};

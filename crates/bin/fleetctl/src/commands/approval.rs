@@ -6,9 +6,9 @@ mod terminal;
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
 use fleet_core::Error;
+use fleet_operations::approvals::views::{Approval, DecidedApproval};
 use fleet_operations::approvals::{self, Grant, Page, Which};
 use fleet_operations::input::Text;
-use fleet_operations::views::{Approval, DecidedApproval};
 use fleet_workflow::machine::effect::approval::shown_lines;
 use serde_json::Value;
 
@@ -60,8 +60,8 @@ pub(crate) enum Command {
     },
     /// Show an approval with its form and its decision
     Get {
-        /// Id of the approval or of the job that waits for it, or a unique prefix
-        approval: String,
+        #[command(flatten)]
+        which: Which,
         #[command(flatten)]
         at: At,
     },
@@ -113,8 +113,8 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             render::say_next(session.format, "approvals", found.next.as_deref().unwrap_or_default());
             Ok(())
         }
-        Command::Get { approval, at } => {
-            let approval = session.run(approvals::GET, at.site.as_deref(), Which { approval }).await?;
+        Command::Get { which, at } => {
+            let approval = session.run(approvals::GET, at.site.as_deref(), which).await?;
             Ok(render::data(session.format, &approval, || details(&approval))?)
         }
         Command::Grant { decision, data } => {

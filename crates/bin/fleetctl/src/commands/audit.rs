@@ -5,7 +5,7 @@ use std::ops::Range;
 use clap::Subcommand;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::Nothing;
-use fleet_operations::audit::{self, Page};
+use fleet_operations::accounts::audit::{self, Page};
 
 use super::selection::parse_past;
 use crate::error::Failure;

@@ -10,9 +10,9 @@ use clap::{Args, Subcommand};
 use fleet_archives::{Passphrase, Place, Storage};
 use fleet_core::error::chain;
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::states::SiteState;
-use fleet_operations::views::{Archive, Archives, BackupReport, CreatedBackups, Restore};
-use fleet_operations::{Nothing, backups};
+use fleet_operations::backup::views::{Archive, Archives, BackupReport, CreatedBackups, Restore};
+use fleet_operations::members::sites::views::SiteState;
+use fleet_operations::{Nothing, backup};
 use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::backup_client::BackupClient;
@@ -108,7 +108,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         Command::Plan(command) => return Box::pin(plan::run(session, command)).await,
         Command::List { place: Some(place), site } => list_archives(session, &place, site.as_deref()).await?,
         Command::List { place: None, site } => {
-            let found = session.run(backups::LIST, site.as_deref(), Nothing {}).await?;
+            let found = session.run(backup::LIST, site.as_deref(), Nothing {}).await?;
             render::data(session.format, &found, || tables::backups(&found.backups))?;
             tables::say_state(&found);
         }

@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use clap::Args;
 use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock};
-use fleet_operations::views;
-use fleet_operations::views::states::JobState;
-use fleet_operations::words;
+use fleet_operations::jobs::states::JobState;
+use fleet_operations::{output, words};
 use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use serde::Serialize;
@@ -155,7 +154,7 @@ impl Verification {
             return Err(not_yet(format!("job {job} is {}", words::state(&found.state))));
         }
         let has_completed = JobState::from(found.state.as_str()) == JobState::Completed;
-        if has_completed && views::document(&found.output)["marker"] == job.to_string() {
+        if has_completed && output::document(&found.output)["marker"] == job.to_string() {
             return Ok(());
         }
         let message = format!("job {job} ended as {} without the expected output", words::state(&found.state));

@@ -5,8 +5,8 @@ use std::time::Duration;
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
 use fleet_operations::Nothing;
-use fleet_operations::breakers::{self, Automatic, Target};
-use fleet_operations::views::Breaker;
+use fleet_operations::services::breakers::{self, Automatic, Target};
+use fleet_operations::services::views::Breaker;
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_duration};

@@ -2,8 +2,8 @@
 
 use clap::Args;
 use fleet_core::ErrorKind;
+use fleet_operations::checks::views::CheckResult;
 use fleet_operations::diagnostics;
-use fleet_operations::views::states::CheckResult;
 
 use crate::error::Failure;
 use crate::render;
@@ -14,7 +14,7 @@ use crate::session::Session;
 #[command(after_help = "Examples:\n  fleetctl checklist post-deploy\n  fleetctl checklist production -o json")]
 pub(crate) struct Flags {
     /// Name of the checklist
-    #[arg(value_parser = fleet_operations::support::CHECKLISTS)]
+    #[arg(value_parser = fleet_operations::diagnostics::support::CHECKLISTS)]
     name: String,
 }
 

@@ -5,9 +5,10 @@ use std::process::Stdio;
 
 use clap::Subcommand;
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::diagnostics;
+use fleet_operations::diagnostics::views::{Config, ConfigChanges, ConfigDiff, ConfigVariant};
 use fleet_operations::input::Text;
-use fleet_operations::views::diagnostics::{Config, ConfigChanges, ConfigDiff, ConfigVariant};
-use fleet_operations::{diagnostics, views};
+use fleet_operations::output::document;
 use serde_json::Value;
 
 use crate::error::Failure;
@@ -93,7 +94,7 @@ pub(crate) fn lint(file: Option<&Path>, format: Format) -> Result<(), Failure> {
             .with_source(source)
             .with_next_step("Install fleetd beside fleetctl or in PATH. It need not run.")
     })?;
-    render::data(format, &views::document(&output.stdout), || String::from_utf8_lossy(&output.stdout).into_owned())?;
+    render::data(format, &document(&output.stdout), || String::from_utf8_lossy(&output.stdout).into_owned())?;
     if output.status.success() { Ok(()) } else { Err(Failure::Printed(ErrorKind::InvalidInput)) }
 }
 

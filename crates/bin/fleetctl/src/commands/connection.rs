@@ -6,8 +6,8 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::Nothing;
-use fleet_operations::connections::{self, Code, NewConnection, SignIn, Which};
-use fleet_operations::views::connection::Connection;
+use fleet_operations::secrets::connections::views::Connection;
+use fleet_operations::secrets::connections::{self, Code, NewConnection, SignIn, Which};
 use tokio::net::TcpListener;
 
 use super::confirm;

@@ -3,8 +3,8 @@
 use clap::Subcommand;
 use fleet_core::{Error, text};
 use fleet_operations::Nothing;
-use fleet_operations::connections::{self, ConnectorFile};
-use fleet_operations::views::connection::Connector as Deployed;
+use fleet_operations::secrets::connections::views::Connector as Deployed;
+use fleet_operations::secrets::connections::{self, ConnectorFile};
 use fleet_workflow::connector::{Connector, FILE_BYTES_MAX};
 
 use super::confirm;

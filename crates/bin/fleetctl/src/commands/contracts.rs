@@ -6,9 +6,9 @@ use clap::{Args, Subcommand, ValueEnum};
 use fleet_contracts::bundle;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::Nothing;
-use fleet_operations::contracts::{self, Publication, Which};
 use fleet_operations::input::Text;
-use fleet_operations::views::contract::{Contract, EnvelopeError, EnvelopeVerdict};
+use fleet_operations::schemas::views::{Contract, EnvelopeError, EnvelopeVerdict};
+use fleet_operations::schemas::{self, Publication, Which};
 use serde::Serialize;
 
 use crate::error::{Failure, invalid};
@@ -177,7 +177,7 @@ fn validate(Envelopes { file, bulk, .. }: &Envelopes, format: Format) -> Result<
     files.sort();
     let check = |name: String| {
         let verdict = match read_strict_json(&name, FILE_BYTES_MAX, "envelope") {
-            Ok(envelope) => contracts::verdict(&envelope)?,
+            Ok(envelope) => schemas::verdict(&envelope)?,
             Err(error) if bulk.is_none() => return Err(error),
             Err(error) => EnvelopeVerdict {
                 valid: false,
@@ -219,11 +219,11 @@ pub(crate) async fn run(session: &Session, command: Published) -> Result<(), Fai
             let json_schema = Some(read_whole_json(&json_schema, FILE_BYTES_MAX, "schema")?.to_string());
             let publication =
                 Publication { name, version, description, json_schema, force, dry_run, ..Publication::default() };
-            let new = session.run(contracts::PUBLISH, None, publication).await?;
+            let new = session.run(schemas::PUBLISH, None, publication).await?;
             render::data(format, &new, || published(&new, dry_run))
         }
         Published::List => {
-            let found = session.run(contracts::LIST, None, Nothing {}).await?;
+            let found = session.run(schemas::LIST, None, Nothing {}).await?;
             let row = |one: &Contract| {
                 vec![
                     one.name.clone(),
@@ -237,7 +237,7 @@ pub(crate) async fn run(session: &Session, command: Published) -> Result<(), Fai
             })
         }
         Published::Get { name, version } => {
-            let found = session.run(contracts::GET, None, which(&name, &version)?).await?;
+            let found = session.run(schemas::GET, None, which(&name, &version)?).await?;
             match found.json_schema.as_deref().and_then(|text| serde_json::from_str::<serde_json::Value>(text).ok()) {
                 Some(schema) => render::file(format, &found, &format!("{schema:#}\n")),
                 None => {
@@ -246,7 +246,7 @@ pub(crate) async fn run(session: &Session, command: Published) -> Result<(), Fai
             }
         }
         Published::Delete { name, version } => {
-            let deleted = session.run(contracts::DELETE, None, which(&name, &version)?).await?;
+            let deleted = session.run(schemas::DELETE, None, which(&name, &version)?).await?;
             render::data(format, &deleted, || format!("Deleted {} {}.", deleted.name, deleted.version))
         }
     }?)

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use fleet_core::ErrorKind;
-use fleet_operations::changes::{self, Action, Change};
-use fleet_operations::filter::Conditions;
 use fleet_operations::input::Text;
+use fleet_operations::jobs::filter::Conditions;
+use fleet_operations::jobs::views::Job;
 use fleet_operations::jobs::{self, Page};
+use fleet_operations::retries::changes::{self, Action, Change};
 use fleet_operations::retries::{Options, Preview};
-use fleet_operations::views::Job;
 
 use crate::commands::follow::why;
 use crate::commands::job;

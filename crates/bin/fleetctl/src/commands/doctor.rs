@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 
 use fleet_core::ErrorKind;
+use fleet_operations::checks;
+use fleet_operations::checks::views::{Check, CheckResult};
 use fleet_operations::shortlist::problems_first;
-use fleet_operations::status;
-use fleet_operations::views::Check;
-use fleet_operations::views::states::CheckResult;
 
 use super::shortlist;
 use crate::error::Failure;
@@ -17,7 +16,7 @@ use crate::session::Session;
 const REPEATED_MAX: usize = 7;
 
 pub(crate) async fn run(session: &Session, flags: shortlist::Flags) -> Result<(), Failure> {
-    let found = session.run(status::DOCTOR, None, flags.into()).await?;
+    let found = session.run(checks::DOCTOR, None, flags.into()).await?;
     render::data(session.format, &found, || {
         let shown = shown(&found.checks);
         let hint = if shown.len() < found.checks.len() { "\nAdd `-o json` to see the names of all nodes." } else { "" };

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::folders::{self, Fields, Selection};
+use fleet_operations::workflows::folders::{self, Fields, Selection};
 use fleet_workflow::source;
 use serde_json::{Value, json};
 

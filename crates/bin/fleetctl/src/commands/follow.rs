@@ -4,9 +4,10 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
-use fleet_operations::views::states::{JobState, TaskState};
-use fleet_operations::views::{Job, Task};
-use fleet_operations::{unread_requests, words};
+use fleet_operations::jobs::states::{JobState, TaskState};
+use fleet_operations::jobs::unread_requests;
+use fleet_operations::jobs::views::{Job, Task};
+use fleet_operations::words;
 use fleet_protocol::pb::v1;
 use fleet_protocol::{FleetConnection, pages};
 use fleet_workflow::explain::{split_trace, without_trace};

@@ -2,8 +2,8 @@
 
 use clap::{ArgGroup, Args, Subcommand};
 use fleet_operations::Nothing;
-use fleet_operations::grants::{self, Which};
-use fleet_operations::views::Grant;
+use fleet_operations::accounts::grants::views::Grant;
+use fleet_operations::accounts::grants::{self, Which};
 
 use crate::error::Failure;
 use crate::render;

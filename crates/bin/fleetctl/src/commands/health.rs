@@ -2,9 +2,10 @@
 
 use clap::Args;
 use fleet_core::ErrorKind;
-use fleet_operations::views::report::percent;
-use fleet_operations::views::states::{CheckResult, HealthStatus};
-use fleet_operations::{monitor, views};
+use fleet_operations::checks::views::{CheckResult, HealthStatus};
+use fleet_operations::monitor;
+use fleet_operations::monitor::views::reports::percent;
+use fleet_protocol::text::size;
 
 use crate::error::Failure;
 use crate::render;
@@ -32,7 +33,7 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
     let health = session.run(monitor::HEALTH, flags.site.as_deref(), monitor::Nodes { all: flags.all }).await?;
     render::data(session.format, &health, || {
         let rows = health.nodes.iter().map(|node| {
-            let free = node.disk_free_bytes.map(views::size).unwrap_or_default();
+            let free = node.disk_free_bytes.map(size).unwrap_or_default();
             let [cpu, memory, disk] = [node.cpu_percent, node.memory_percent, node.disk_percent].map(percent);
             vec![node.node.clone(), node.status.to_string(), cpu, memory, disk, free]
         });

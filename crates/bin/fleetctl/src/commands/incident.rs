@@ -2,9 +2,9 @@
 
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
-use fleet_operations::incidents;
+use fleet_operations::alerts::incidents;
+use fleet_operations::alerts::incidents::views::Incident;
 use fleet_operations::input::Text;
-use fleet_operations::views::Incident;
 
 use crate::error::Failure;
 use crate::render::{self, minute};
@@ -62,11 +62,7 @@ enum Command {
         description: Option<String>,
     },
     /// List unresolved incidents, the newest first
-    List {
-        /// Also list resolved ones
-        #[arg(long)]
-        all: bool,
-    },
+    List(incidents::Listing),
     /// Show an incident with its timeline
     #[command(alias = "get")]
     Show {
@@ -75,53 +71,39 @@ enum Command {
         incident: String,
     },
     /// Take an incident, which stops its escalation
-    Ack(Step),
+    Ack(incidents::Change),
     /// Add a note, or change the owner or severity
-    Note(Step),
+    Note(incidents::Change),
     /// Record that the impact is contained
-    Mitigate(Step),
+    Mitigate(incidents::Change),
     /// Record that the cause is removed
-    Resolve(Step),
+    Resolve(incidents::Change),
     /// Record the lessons of a resolved incident
-    Review(Step),
-}
-
-#[derive(Args, Debug)]
-struct Step {
-    /// Id of the incident, such as INC-7 or 7
-    incident: String,
-    /// The text for the timeline
-    text: Option<String>,
-    /// A new owner
-    #[arg(long)]
-    owner: Option<String>,
-    /// A new severity
-    #[arg(long)]
-    severity: Option<String>,
+    Review(incidents::Change),
 }
 
 pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
     let site = flags.site.as_deref();
-    let (operation, Step { incident, text, owner, severity }) = match flags.command {
+    let (operation, change) = match flags.command {
         Command::Open { title, severity, owner, description } => {
             let new = incidents::New { title, severity: Some(severity), owner, description };
             return show(session, &session.run(incidents::OPEN, site, new).await?);
         }
-        Command::List { all } => {
-            let found = session.run(incidents::LIST, site, incidents::Listing { all }).await?;
+        Command::List(listing) => {
+            let found = session.run(incidents::LIST, site, listing).await?;
             return Ok(render::data(session.format, &found, || table(&found.incidents))?);
         }
         Command::Show { incident } => {
             let which = incidents::Which { incident: Text(incident) };
             return show(session, &session.run(incidents::SHOW, site, which).await?);
         }
-        Command::Ack(step) => (incidents::ACK, step),
-        Command::Note(step) => (incidents::NOTE, step),
-        Command::Mitigate(step) => (incidents::MITIGATE, step),
-        Command::Resolve(step) => (incidents::RESOLVE, step),
-        Command::Review(step) => (incidents::REVIEW, step),
+        Command::Ack(change) => (incidents::ACK, change),
+        Command::Note(change) => (incidents::NOTE, change),
+        Command::Mitigate(change) => (incidents::MITIGATE, change),
+        Command::Resolve(change) => (incidents::RESOLVE, change),
+        Command::Review(change) => (incidents::REVIEW, change),
     };
-    show(session, &session.run(operation, site, incidents::Change { incident, text, owner, severity }).await?)
+    show(session, &session.run(operation, site, change).await?)
 }
 
 fn table(incidents: &[Incident]) -> String {

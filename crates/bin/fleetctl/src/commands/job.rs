@@ -12,9 +12,9 @@ mod send;
 
 use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::changes::{Action, Change};
+use fleet_operations::jobs::views::Job;
+use fleet_operations::retries::changes::{Action, Change};
 use fleet_operations::retries::{Options, Preview, Retry};
-use fleet_operations::views::Job;
 use fleet_operations::{Operation, jobs, words};
 use fleet_protocol::FleetConnection;
 

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use fleet_core::Error;
-use fleet_operations::views::{CreatedKey, Key, RevokedKey};
-use fleet_operations::{Nothing, keys};
+use fleet_operations::Nothing;
+use fleet_operations::accounts::keys;
+use fleet_operations::accounts::views::{CreatedKey, Key, RevokedKey};
 use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use fleet_protocol::tls::is_revoked_here;

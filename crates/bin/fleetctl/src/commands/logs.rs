@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use clap::Args;
 use fleet_core::Error;
-use fleet_operations::views::states::JobState;
-use fleet_operations::views::{self, Job, JobLogs};
+use fleet_operations::jobs::states::JobState;
+use fleet_operations::jobs::views::{Job, JobLogs, LogChunk};
+use fleet_operations::output::time;
 use fleet_protocol::output::{Selection, last_lines, unanswered_warning};
 use fleet_protocol::pb::v1;
 use fleet_protocol::{FleetConnection, pages};
@@ -68,7 +69,7 @@ pub(super) async fn all(client: &FleetConnection, job: &str) -> Result<(Vec<v1::
 }
 
 pub(super) fn section(chunk: &v1::LogChunk) -> String {
-    let at = views::time(chunk.at_ms).unwrap_or_default();
+    let at = time(chunk.at_ms).unwrap_or_default();
     let end = if chunk.text.ends_with('\n') { "" } else { "\n" };
     let place = match chunk.file.as_str() {
         "" => format!("output on {}, not in the journal", chunk.node),
@@ -189,7 +190,7 @@ impl Printer {
     fn print(&mut self, chunk: &v1::LogChunk) -> Result<bool, Error> {
         match self.format {
             Format::Table => render::write(&self.text(chunk), ""),
-            format => render::item(format, &views::LogChunk::from(chunk), String::new),
+            format => render::item(format, &LogChunk::from(chunk), String::new),
         }
     }
 

@@ -8,7 +8,7 @@ use clap::{ArgGroup, Args, Subcommand};
 use fleet_core::{ErrorKind, Timestamp};
 use fleet_operations::input::Moment;
 use fleet_operations::maintenance::sites::Enable;
-use fleet_operations::views::maintenance::Pause;
+use fleet_operations::maintenance::views::Pause;
 use fleet_operations::{Nothing, maintenance};
 
 use crate::error::Failure;

@@ -8,11 +8,10 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::maintenance::nodes::{Verify, Wait};
-use fleet_operations::nodes::{self, Drain, Which};
+use fleet_operations::maintenance::views::{NamedNode, VerifiedNode};
+use fleet_operations::members::nodes::views::{Node, NodeState};
+use fleet_operations::members::nodes::{self, Drain, Which};
 use fleet_operations::shortlist::{Shortlist, problems_first};
-use fleet_operations::views::Node;
-use fleet_operations::views::maintenance::{NamedNode, VerifiedNode};
-use fleet_operations::views::states::NodeState;
 use fleet_operations::{Operation, maintenance};
 
 use super::shortlist;
@@ -111,8 +110,8 @@ pub(crate) enum Command {
     },
     /// Remove a node from the fleet permanently and revoke its certificate
     Remove {
-        /// Name or id of the node
-        node: String,
+        #[command(flatten)]
+        which: Which,
         /// Do not ask for confirmation; required without a terminal if the node works and is not drained
         #[arg(long, short)]
         yes: bool,
@@ -194,11 +193,11 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             let text = || format!("Node {node} is isolated.\nTo end that, run `fleetctl node resume {node}`.");
             Ok(render::data(session.format, &isolated, text)?)
         }
-        Command::Remove { node, yes } => {
+        Command::Remove { which, yes } => {
             if !yes {
-                confirm_removal(&session.run(nodes::LIST, None, Shortlist::default()).await?.nodes, &node)?;
+                confirm_removal(&session.run(nodes::LIST, None, Shortlist::default()).await?.nodes, &which.node)?;
             }
-            let removed = session.run(nodes::REMOVE, None, Which { node }).await?;
+            let removed = session.run(nodes::REMOVE, None, which).await?;
             render::data(session.format, &removed, String::new)?;
             render::say(&format!("Removed node {}.", removed.node));
             Ok(())

@@ -9,7 +9,8 @@ use std::time::Duration;
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
 use fleet_core::{Clock, Error, SystemClock};
-use fleet_operations::views::{self, NodeLogs};
+use fleet_operations::jobs::views::LogChunk;
+use fleet_operations::logs::views::NodeLogs;
 use fleet_protocol::node_logs::{LINES_DEFAULT, LINES_MAX, Search, only_site};
 use fleet_protocol::output::last_lines;
 use fleet_protocol::pb::v1;
@@ -81,7 +82,7 @@ struct Found {
     logs: NodeLogs,
     /// The output of the job's processes.
     #[serde(skip_serializing_if = "Option::is_none")]
-    output: Option<Vec<views::LogChunk>>,
+    output: Option<Vec<LogChunk>>,
 }
 
 impl Flags {
@@ -155,7 +156,7 @@ async fn print_once(
         last_lines(chunks, lines as usize);
     }
     if session.format != Format::Table {
-        let output = chunks.map(|chunks| chunks.iter().map(views::LogChunk::from).collect());
+        let output = chunks.map(|chunks| chunks.iter().map(LogChunk::from).collect());
         return Ok(render::data(session.format, &Found { logs: NodeLogs::from(found), output }, String::new)?);
     }
     printer.print(found)?;

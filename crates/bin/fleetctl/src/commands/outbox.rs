@@ -3,10 +3,10 @@
 use clap::Subcommand;
 use clap::builder::NonEmptyStringValueParser;
 use fleet_core::{Error, JobId};
+use fleet_operations::jobs::outbox::views::{AbandonedSite, MovedJob};
+use fleet_operations::jobs::outbox::{self, Page};
+use fleet_operations::jobs::states::JobState;
 use fleet_operations::jobs::{self, Which};
-use fleet_operations::sites::{self, Page};
-use fleet_operations::views::states::JobState;
-use fleet_operations::views::{AbandonedSite, MovedJob};
 use fleet_operations::words;
 
 use crate::commands::confirm_or_refuse;
@@ -98,7 +98,7 @@ async fn list(session: &Session, site: Option<String>, limit: u32, page: Option<
     if let Some(page) = page.as_ref().filter(|page| page.parse::<JobId>().is_err()) {
         return Err(invalid(format!("`{page}` is not a page; use the value printed below the previous page")).into());
     }
-    let found = session.run(sites::OUTBOX_LIST, None, Page { to: site.unwrap_or_default(), limit, page }).await?;
+    let found = session.run(outbox::OUTBOX_LIST, None, Page { to: site.unwrap_or_default(), limit, page }).await?;
     let rows = found.jobs.iter().cloned().map(|job| {
         vec![
             job.job_id.unwrap_or_default(),
@@ -134,7 +134,7 @@ async fn abandon_all(session: &Session, site: String, yes: bool) -> Result<(), F
     confirm_risk(yes, &format!("Queue all jobs for site {site} here again? Jobs that it has may run twice."))?;
     let (mut done, mut page) = (0_u64, None);
     loop {
-        let found = session.run(sites::OUTBOX_LIST, None, Page { to: site.clone(), limit: PAGE, page }).await?;
+        let found = session.run(outbox::OUTBOX_LIST, None, Page { to: site.clone(), limit: PAGE, page }).await?;
         for job in found.jobs {
             interruption::advise(format!("{done} jobs were abandoned. Repeat the command for the others."))?;
             abandon(session, job.job_id.unwrap_or_default()).await?;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use fleet_operations::monitor;
-use fleet_operations::views::monitor::{PerformanceRow, SlowStep};
+use fleet_operations::monitor::views::{PerformanceRow, SlowStep};
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_duration};

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use clap::{ArgGroup, Args, Subcommand};
 use fleet_operations::Nothing;
-use fleet_operations::policies::{self, Limits, Which};
-use fleet_operations::views::Policy;
+use fleet_operations::accounts::policies::views::Policy;
+use fleet_operations::accounts::policies::{self, Limits, Which};
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_priority, parse_rate, read_flag};

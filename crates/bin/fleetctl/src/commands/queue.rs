@@ -6,8 +6,9 @@ mod rules;
 
 use clap::{Args, Subcommand};
 use fleet_core::Error;
+use fleet_operations::jobs::views::Job;
+use fleet_operations::queues::views::Queue;
 use fleet_operations::queues::{self, Change, Clearable, New, Rules};
-use fleet_operations::views::{Job, Queue};
 use fleet_operations::words;
 use fleet_operations::{Nothing, Operation};
 
@@ -30,11 +31,11 @@ const COLUMNS: [Column; 8] = [
     Column::name("WORKFLOW").hidden(3),
 ];
 
-/// Selects a queue.
+/// Selects a queue and its site.
 #[derive(Args, Debug)]
-pub(crate) struct Which {
-    /// Name of the queue
-    queue: String,
+pub(crate) struct Target {
+    #[command(flatten)]
+    which: queues::Which,
     /// Site of the queue [default: the site of the endpoint]
     #[arg(long)]
     site: Option<String>,
@@ -47,7 +48,7 @@ pub(crate) enum Command {
     Create {
         /// The queue
         #[command(flatten)]
-        which: Which,
+        target: Target,
         /// Its rules
         #[command(flatten)]
         rules: Box<RuleFlags>,
@@ -59,14 +60,14 @@ pub(crate) enum Command {
         site: Option<String>,
     },
     /// Show the rules of a queue and the number of its jobs in each state
-    Get(Which),
+    Get(Target),
     /// Change rules of a queue; all others stay as they are
     ///
     /// Limits, rate and aging apply at once. Retries, priority, key and time limits apply to jobs that are added later.
     Set {
         /// The queue
         #[command(flatten)]
-        which: Which,
+        target: Target,
         /// The new rules
         #[command(flatten)]
         rules: Box<RuleFlags>,
@@ -75,14 +76,14 @@ pub(crate) enum Command {
         clear: Vec<String>,
     },
     /// Stop starting jobs of a queue; running jobs continue
-    Pause(Which),
+    Pause(Target),
     /// Start jobs of a paused queue again
-    Resume(Which),
+    Resume(Target),
     /// Delete a queue without unfinished jobs; the default queue only loses its rules
     Delete {
         /// The queue
         #[command(flatten)]
-        which: Which,
+        target: Target,
         /// Do not ask for confirmation
         #[arg(long)]
         yes: bool,
@@ -97,42 +98,46 @@ pub(crate) enum Command {
     Download(batches::DownloadFlags),
 }
 
-impl Which {
+impl Target {
     async fn run<Output: 'static>(
         self,
         session: &Session,
         operation: Operation<queues::Which, Output>,
     ) -> Result<Output, Error> {
-        session.run(operation, self.site.as_deref(), queues::Which { queue: self.queue }).await
+        session.run(operation, self.site.as_deref(), self.which).await
     }
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
     let queue = match command {
-        Command::Create { which, rules } => {
-            session.run(queues::CREATE, which.site.as_deref(), New { name: which.queue, rules: rules.rules() }).await?
+        Command::Create { target, rules } => {
+            let new = New { name: target.which.queue, rules: rules.rules() };
+            session.run(queues::CREATE, target.site.as_deref(), new).await?
         }
         Command::List { site } => {
             let all = session.run(queues::LIST, site.as_deref(), Nothing {}).await?;
             label_counts(&all.queues);
             return Ok(render::data(session.format, &all, || render::columns(&COLUMNS, all.queues.iter().map(row)))?);
         }
-        Command::Get(which) => which.run(session, queues::GET).await?,
-        Command::Set { which, rules, clear } => {
+        Command::Get(target) => target.run(session, queues::GET).await?,
+        Command::Set { target, rules, clear } => {
             let cleared = Clearable::ALL.into_iter().filter(|(_, flag, _)| clear.iter().any(|given| given == flag));
-            let change =
-                Change { queue: which.queue, rules: rules.rules(), clear: cleared.map(|(rule, ..)| rule).collect() };
+            let change = Change {
+                queue: target.which.queue,
+                rules: rules.rules(),
+                clear: cleared.map(|(rule, ..)| rule).collect(),
+            };
             if change.clear.is_empty() && change.rules == Rules::default() {
                 let next_step = "Run `fleetctl queue set --help` for the rules of a queue.";
                 return Err(invalid("no change given").with_next_step(next_step).into());
             }
-            session.run(queues::SET, which.site.as_deref(), change).await?
+            session.run(queues::SET, target.site.as_deref(), change).await?
         }
-        Command::Pause(which) => which.run(session, queues::PAUSE).await?,
-        Command::Resume(which) => which.run(session, queues::RESUME).await?,
-        Command::Delete { which, yes } => {
-            confirm(yes, &format!("Delete queue {}?", which.queue))?;
-            let deleted = which.run(session, queues::DELETE).await?;
+        Command::Pause(target) => target.run(session, queues::PAUSE).await?,
+        Command::Resume(target) => target.run(session, queues::RESUME).await?,
+        Command::Delete { target, yes } => {
+            confirm(yes, &format!("Delete queue {}?", target.which.queue))?;
+            let deleted = target.run(session, queues::DELETE).await?;
             render::data(session.format, &deleted, String::new)?;
             render::say(&format!("Deleted queue {}. Its ended jobs are still listed.", deleted.queue));
             return Ok(());

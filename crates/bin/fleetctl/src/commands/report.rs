@@ -1,9 +1,10 @@
 //! `report`: shows the history of a site, its capacity, or findings about its security.
 
 use clap::{Args, ValueEnum};
-use fleet_operations::views::report::{DiskForecast, Report, ReportPeriod, percent};
-use fleet_operations::{Nothing, monitor, views};
+use fleet_operations::monitor::views::reports::{DiskForecast, Report, ReportPeriod, growth, percent};
+use fleet_operations::{Nothing, monitor};
 use fleet_protocol::check::{JOB_COUNTS, WORKFLOW_FIGURES};
+use fleet_protocol::text::size;
 
 use crate::error::Failure;
 use crate::render::{self, minute};
@@ -156,9 +157,9 @@ fn period(period: &ReportPeriod) -> Vec<String> {
 fn disk(disk: &DiskForecast) -> Vec<String> {
     vec![
         disk.node.clone(),
-        views::size(disk.used_bytes),
-        views::size(disk.free_bytes),
-        disk.growth_bytes_per_day.map(views::growth).unwrap_or_default(),
+        size(disk.used_bytes),
+        size(disk.free_bytes),
+        disk.growth_bytes_per_day.map(growth).unwrap_or_default(),
         disk.days_until_full.map_or_else(|| disk.why_no_forecast().to_owned(), |days| days.to_string()),
     ]
 }

@@ -2,8 +2,8 @@
 
 use clap::Subcommand;
 use fleet_operations::Nothing;
-use fleet_operations::users::{self, RoleActions, Which};
-use fleet_operations::views::Role;
+use fleet_operations::accounts::users::{self, RoleActions, Which};
+use fleet_operations::accounts::views::Role;
 
 use crate::error::Failure;
 use crate::render;
@@ -26,10 +26,7 @@ pub(crate) enum Command {
         deployed_only: Option<bool>,
     },
     /// Delete a role; existing keys keep its actions
-    Delete {
-        /// Name of the role
-        name: String,
-    },
+    Delete(Which),
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
@@ -44,8 +41,8 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             render::data(session.format, &role, String::new)?;
             render::say(&format!("Role {} includes {}{}.", role.name, role.actions.join(", "), limit(&role)));
         }
-        Command::Delete { name } => {
-            let deleted = session.run(users::ROLE_DELETE, None, Which { name }).await?;
+        Command::Delete(which) => {
+            let deleted = session.run(users::ROLE_DELETE, None, which).await?;
             render::data(session.format, &deleted, String::new)?;
             render::say(&format!("Deleted role {}.", deleted.name));
         }

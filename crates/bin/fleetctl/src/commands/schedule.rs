@@ -5,11 +5,11 @@ mod settings;
 use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_operations::Operation;
+use fleet_operations::schedules::views::{
+    Backfill, ControlledSchedule, PutSchedule, Schedule, ScheduleChange, Schedules, Tick,
+};
 use fleet_operations::schedules::{self, Change, Discarding, New, Page, Preview, Range, Settings};
-use fleet_operations::views::schedule::{Backfill, Tick};
-use fleet_operations::views::states::ScheduleChange;
-use fleet_operations::views::{ControlledSchedule, PutSchedule, Schedule, Schedules};
-use fleet_operations::workflows::Source;
+use fleet_operations::submission::Source;
 use serde_json::Value;
 
 use crate::commands::confirm;
@@ -331,7 +331,7 @@ fn next_time(schedule: &Schedule) -> Option<String> {
     if matches!(zone, "" | "UTC") {
         return Some(utc);
     }
-    let local = fleet_operations::views::time_ms(&Some(utc.clone()))
+    let local = fleet_operations::output::time_ms(&Some(utc.clone()))
         .and_then(|ms| fleet_schedule::format(Timestamp(ms), zone).ok());
     Some(local.map_or(utc, |local| format!("{} ({zone})", local.replace('T', " "))))
 }

@@ -5,8 +5,8 @@ pub(super) mod value;
 use clap::{Args, Subcommand};
 use fleet_core::{Error, SiteName};
 use fleet_operations::Nothing;
+use fleet_operations::secrets::views::{Secret, Secrets};
 use fleet_operations::secrets::{self, NewSecret, NewValue, Which};
-use fleet_operations::views::{Secret, Secrets};
 
 use self::value::ValueFlags;
 use super::confirm;

@@ -6,11 +6,11 @@ use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use fleet_core::duration::has_unclear_comma;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
-use fleet_operations::Calls;
-use fleet_operations::changes::{self, Action, Change};
-use fleet_operations::filter::Conditions;
 use fleet_operations::input::{Moment, Text};
-use fleet_operations::views::{self, ChangedJobs};
+use fleet_operations::jobs::filter::Conditions;
+use fleet_operations::retries::changes::{self, Action, Change};
+use fleet_operations::retries::views::ChangedJobs;
+use fleet_operations::{Calls, output};
 use fleet_protocol::changes::Rules;
 use jiff::Span;
 use jiff::civil::DateTime;
@@ -102,7 +102,7 @@ impl Selection {
 /// The flags that select the jobs of `filter` again.
 pub(super) fn flags(filter: &Conditions) -> String {
     let one = |name, value: &Text| (name, value.0.clone());
-    let time = |name, at: Moment| (name, views::time(at.ms()).unwrap_or_default());
+    let time = |name, at: Moment| (name, output::time(at.ms()).unwrap_or_default());
     let states = filter.state.iter().map(|state| ("state", state.clone()));
     let tags = filter.tag.iter().map(|tag| ("tag", tag.clone()));
     let others = [

@@ -12,8 +12,8 @@ use clap::{Args, Subcommand};
 use fleet_core::Error;
 use fleet_operations::Operation;
 use fleet_operations::input::Text;
+use fleet_operations::services::views::{ServicePlan, ServicePlans};
 use fleet_operations::services::{self, Policies, Removal, Rollback, Scale, Which};
-use fleet_operations::views::{ServicePlan, ServicePlans};
 
 use self::files::{DeployFlags, SharedFlags, ValidateFlags};
 use super::confirm;

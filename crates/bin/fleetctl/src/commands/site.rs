@@ -5,12 +5,11 @@ mod timing;
 use clap::Subcommand;
 use fleet_core::time::ago;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
+use fleet_operations::members::sites::views::{Recovery, Site, SiteState};
+use fleet_operations::members::sites::{self, Recover, Which};
+use fleet_operations::members::status;
 use fleet_operations::shortlist::{Shortlist, problems_first};
-use fleet_operations::sites::{self, Recover, Which};
-use fleet_operations::views::states::SiteState;
-use fleet_operations::views::{Recovery, Site};
-use fleet_operations::words;
-use fleet_operations::{Nothing, status};
+use fleet_operations::{Nothing, words};
 
 use super::shortlist;
 use crate::error::Failure;
@@ -47,8 +46,8 @@ pub(crate) enum Command {
     /// are queued again at the sites that sent them, and may run twice. For jobs that it has accepted, use `fleetctl
     /// outbox abandon --site`.
     Remove {
-        /// Name of the site
-        name: String,
+        #[command(flatten)]
+        which: Which,
         /// Do not ask for confirmation
         #[arg(long, short)]
         yes: bool,
@@ -83,12 +82,13 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             let site = named(session, &name).await?;
             Ok(render::data(session.format, &site, || details(&site))?)
         }
-        Command::Remove { name, yes } => {
+        Command::Remove { which, yes } => {
+            let name = which.name.clone();
             let question = format!(
                 "Remove site {name} and all its nodes permanently? Jobs that are being sent to it are queued again and may run twice."
             );
             super::confirm_or_refuse(yes, &question, "removes a site permanently", "--yes")?;
-            let removed = session.run(sites::REMOVE, None, Which { name: name.clone() }).await?;
+            let removed = session.run(sites::REMOVE, None, which).await?;
             render::data(session.format, &removed, String::new)?;
             render::say(&format!("Removed site {name}. Other sites are notified as soon as they are connected."));
             Ok(())

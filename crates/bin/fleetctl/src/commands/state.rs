@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use fleet_core::{Clock, SystemClock};
+use fleet_operations::state::views::StateEntry;
 use fleet_operations::state::{self, NewValue, Selection, Target, Which};
-use fleet_operations::views::state_entry::StateEntry;
 
 use super::confirm;
 use crate::error::Failure;
@@ -29,17 +29,8 @@ const COLUMNS: [Column; 5] = [
 pub(crate) enum Command {
     /// List the keys that jobs share, with their values
     List {
-        /// Only this namespace
-        namespace: Option<String>,
-        /// Only keys that begin with this text
-        #[arg(long, value_name = "TEXT")]
-        prefix: Option<String>,
-        /// Most keys to list [default: 100]
-        #[arg(long, value_name = "COUNT")]
-        limit: Option<u32>,
-        /// Continue an earlier list at this page
-        #[arg(long)]
-        page: Option<String>,
+        #[command(flatten)]
+        selection: Selection,
         /// Site to list [default: the site of the endpoint]
         #[arg(long)]
         site: Option<String>,
@@ -76,26 +67,17 @@ pub(crate) enum Command {
 /// Selects a key.
 #[derive(Args, Debug)]
 pub(crate) struct Key {
-    /// Namespace whose jobs use the key
-    namespace: String,
-    /// The key
-    #[arg(value_name = "KEY")]
-    name: String,
+    #[command(flatten)]
+    which: Which,
     /// Site of the key [default: the site of the endpoint]
     #[arg(long)]
     site: Option<String>,
 }
 
-impl Key {
-    fn which(&self) -> Which {
-        Which { namespace: self.namespace.clone(), key: self.name.clone() }
-    }
-}
-
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
     match command {
-        Command::List { namespace, prefix, limit, page, site } => {
-            let found = session.run(state::LIST, site.as_deref(), Selection { namespace, prefix, limit, page }).await?;
+        Command::List { selection, site } => {
+            let found = session.run(state::LIST, site.as_deref(), selection).await?;
             render::data(session.format, &found, || render::columns(&COLUMNS, found.entries.iter().map(row)))?;
             if let Some(next) = &found.next_page {
                 render::say_next(session.format, "keys", next);
@@ -103,13 +85,13 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         }
         Command::Get(key) => {
             let asked_at = SystemClock.now();
-            let entry = session.run(state::GET, key.site.as_deref(), key.which()).await?;
+            let entry = session.run(state::GET, key.site.as_deref(), key.which).await?;
             render::data(session.format, &entry, || details(&entry))?;
             render::warn(entry.overdue_warning(asked_at).as_slice());
         }
         Command::Set { key, value, if_version, expires_in } => {
             let new = NewValue {
-                target: Target { which: key.which(), if_version },
+                target: Target { which: key.which, if_version },
                 value: read_flag("value", "", &value).map_err(|error| error.with_next_step(VALUE_ADVICE))?,
                 expires_in_ms: expires_in.map(milliseconds),
             };
@@ -118,9 +100,9 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             render::say(&format!("Stored the key {} with version {}.", changed.key, changed.version));
         }
         Command::Delete { key, if_version, yes } => {
-            confirm(yes, &format!("Delete the key {}?", render::one_line(&key.name)))?;
+            confirm(yes, &format!("Delete the key {}?", render::one_line(&key.which.key)))?;
             let changed =
-                session.run(state::DELETE, key.site.as_deref(), Target { which: key.which(), if_version }).await?;
+                session.run(state::DELETE, key.site.as_deref(), Target { which: key.which, if_version }).await?;
             render::data(session.format, &changed, String::new)?;
             render::say(&format!("Deleted the key {}.", changed.key));
         }

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use fleet_core::{Clock, SystemClock, Timestamp};
 use fleet_operations::Nothing;
-use fleet_operations::status::STATUS;
-use fleet_operations::views::states::{CheckResult, SiteState};
-use fleet_operations::views::{Check, Site, Status};
+use fleet_operations::checks::views::{Check, CheckResult};
+use fleet_operations::members::sites::views::{Site, SiteState};
+use fleet_operations::members::status::STATUS;
+use fleet_operations::members::status::views::Status;
 use fleet_operations::words;
 
 use super::site::state;

@@ -1,9 +1,9 @@
 //! `store`: shows and shrinks the database files of nodes.
 
 use clap::Subcommand;
-use fleet_operations::views::maintenance::Store;
-use fleet_operations::views::size;
+use fleet_operations::maintenance::views::Store;
 use fleet_operations::{Nothing, maintenance};
+use fleet_protocol::text::size;
 
 use super::node::restart;
 use crate::error::Failure;

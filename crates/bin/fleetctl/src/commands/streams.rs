@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::monitor::{EventStream, StreamConsumer};
-use fleet_operations::{monitor, views};
+use fleet_operations::monitor;
+use fleet_operations::monitor::views::{EventStream, StreamConsumer};
+use fleet_protocol::text::size;
 
 use crate::error::Failure;
 use crate::render::{self, minute};
@@ -149,7 +150,7 @@ fn stream(stream: &EventStream) -> Vec<String> {
     vec![
         stream.name.clone(),
         stream.messages.to_string(),
-        stream.bytes.map(views::size).unwrap_or_default(),
+        stream.bytes.map(size).unwrap_or_default(),
         stream.first.to_string(),
         stream.last.to_string(),
         minute(stream.last_at.as_deref()),

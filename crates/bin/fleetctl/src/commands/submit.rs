@@ -1,8 +1,8 @@
 //! `submit`: runs a workflow on the fleet, and optionally waits for its end.
 
 use fleet_core::JobId;
-use fleet_operations::jobs;
-use fleet_operations::views::{self, SubmittedJob};
+use fleet_operations::jobs::views::SubmittedJob;
+use fleet_operations::submission;
 use fleet_protocol::pb::v1;
 
 use crate::cli::SubmitFlags;
@@ -39,8 +39,8 @@ pub(crate) async fn run(session: &Session, flags: SubmitFlags) -> Result<(), Fai
 
     let client = session.patient_client();
     interruption::advise("The job may exist. Check `fleetctl job list` before you submit it again.".to_owned())?;
-    let response = session.call(Box::pin(jobs::send(&session.calls_at(None, true)?, source, request))).await?;
-    let job_id = views::job_id(&response.job_id).unwrap_or_default();
+    let response = session.call(Box::pin(submission::send(&session.calls_at(None, true)?, source, request))).await?;
+    let job_id = fleet_protocol::text::job_id(&response.job_id).unwrap_or_default();
     interruption::advise(format!("Job {job_id} continues. Run `fleetctl job watch {job_id}` to follow it."))?;
     if response.existing {
         render::say(&format!("No job was added: job {job_id} has this reference."));

@@ -4,7 +4,9 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use fleet_operations::{Nothing, diagnostics, support, views};
+use fleet_operations::diagnostics::support;
+use fleet_operations::{Nothing, diagnostics};
+use fleet_protocol::text::size;
 use serde_json::json;
 
 use crate::error::{Failure, invalid};
@@ -35,7 +37,7 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
     let names: Vec<&str> = bundle.files.iter().map(|file| file.name.as_str()).collect();
     let view = json!({ "file": file, "bytes": archive.len(), "files": names, "missing": bundle.missing });
     Ok(render::data(session.format, &view, || {
-        let written = format!("Wrote {} files to {file} ({}).", names.len(), views::size(archive.len() as u64));
+        let written = format!("Wrote {} files to {file} ({}).", names.len(), size(archive.len() as u64));
         let missing = bundle.missing.iter().map(|part| format!("Missing: {}: {}", part.name, part.reason));
         std::iter::once(written).chain(missing).map(|line| render::one_line(&line)).collect::<Vec<_>>().join("\n")
     })?)

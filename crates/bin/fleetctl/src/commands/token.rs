@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use clap::Subcommand;
-use fleet_operations::{Nothing, tokens};
+use fleet_operations::Nothing;
+use fleet_operations::members::tokens;
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_duration};

@@ -8,12 +8,13 @@ use crossterm::cursor::{Hide, MoveTo, Show};
 use crossterm::execute;
 use crossterm::terminal::{Clear, ClearType, EnterAlternateScreen, LeaveAlternateScreen};
 use fleet_core::{Clock, Error, SystemClock};
-use fleet_operations::filter::Conditions;
+use fleet_operations::jobs::filter::Conditions;
+use fleet_operations::members::nodes;
+use fleet_operations::members::nodes::views::{Node, NodeState};
+use fleet_operations::members::status::STATUS;
+use fleet_operations::members::status::views::Overview;
 use fleet_operations::shortlist::Shortlist;
-use fleet_operations::status::STATUS;
-use fleet_operations::views::states::NodeState;
-use fleet_operations::views::{Node, Overview};
-use fleet_operations::{Nothing, jobs, nodes};
+use fleet_operations::{Nothing, jobs};
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::commands::{job, node, status};
@@ -138,7 +139,8 @@ impl Drop for Screen {
 
 #[cfg(test)]
 mod tests {
-    use fleet_operations::views::{Job, Status};
+    use fleet_operations::jobs::views::Job;
+    use fleet_operations::members::status::views::Status;
     use fleet_protocol::pb::v1;
 
     use super::*;

@@ -4,11 +4,11 @@ mod settings;
 
 use clap::{Args, Subcommand};
 use fleet_core::Error;
+use fleet_operations::members::nodes;
 use fleet_operations::shortlist::Shortlist;
+use fleet_operations::triggers::views::{Delivery, Trigger, Webhook};
 use fleet_operations::triggers::{self, Change, Deletion, New, Settings};
-use fleet_operations::views::Trigger;
-use fleet_operations::views::trigger::{Delivery, Webhook};
-use fleet_operations::{Nothing, Operation, nodes};
+use fleet_operations::{Nothing, Operation};
 
 use self::settings::SettingFlags;
 use crate::commands::confirm;
@@ -69,12 +69,12 @@ pub(crate) enum Command {
         site: Option<String>,
     },
     /// Show the settings, the last error and the latest deliveries of a trigger
-    Get(Which),
+    Get(Target),
     /// Change settings of a trigger; all others stay as they are
     Set {
         /// The trigger
         #[command(flatten)]
-        which: Which,
+        target: Target,
         /// Watch this directory on the robots from now on
         #[arg(long, value_name = "DIRECTORY")]
         files: Option<String>,
@@ -85,14 +85,14 @@ pub(crate) enum Command {
     /// Create events again; files and mail that arrived in between are reported now
     ///
     /// For a polling trigger that is enabled, clear the error about items that may have got no job.
-    Enable(Which),
+    Enable(Target),
     /// Create no events until the trigger is enabled
-    Disable(Which),
+    Disable(Target),
     /// Delete a trigger and the schedule that was created with it; its jobs continue
     Delete {
         /// The trigger
         #[command(flatten)]
-        which: Which,
+        target: Target,
         /// Drop the events that wait for their jobs, if there are at most this many
         #[arg(long, value_name = "COUNT")]
         discard: Option<u64>,
@@ -102,23 +102,23 @@ pub(crate) enum Command {
     },
 }
 
-/// Selects a trigger.
+/// Selects a trigger and its site.
 #[derive(Args, Debug)]
-pub(crate) struct Which {
-    /// Name of the trigger
-    name: String,
+pub(crate) struct Target {
+    #[command(flatten)]
+    which: triggers::Which,
     /// Site of the trigger [default: the site of the endpoint]
     #[arg(long)]
     site: Option<String>,
 }
 
-impl Which {
+impl Target {
     async fn run<Output: 'static>(
         &self,
         session: &Session,
         operation: Operation<triggers::Which, Output>,
     ) -> Result<Output, Error> {
-        session.run(operation, self.site.as_deref(), triggers::Which { trigger: self.name.clone() }).await
+        session.run(operation, self.site.as_deref(), self.which.clone()).await
     }
 }
 
@@ -141,11 +141,11 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             all.triggers.iter().for_each(say_warning);
             return Ok(render::data(session.format, &all, || render::columns(&COLUMNS, all.triggers.iter().map(row)))?);
         }
-        Command::Get(which) => {
-            let trigger = which.run(session, triggers::GET).await?;
+        Command::Get(target) => {
+            let trigger = target.run(session, triggers::GET).await?;
             let mut text = details(&trigger);
             if let Some(webhook) = trigger.webhook.as_ref().filter(|_| session.format == Format::Table) {
-                let url = url(session, which.site.as_deref(), webhook.url.as_deref(), &webhook.path).await;
+                let url = url(session, target.site.as_deref(), webhook.url.as_deref(), &webhook.path).await;
                 text = format!("{text}\n\nTo call it, with its secret in SECRET:\n  {}", webhook.curl(&url));
             }
             if let Some(deliveries) = trigger.deliveries.as_ref().filter(|deliveries| !deliveries.is_empty()) {
@@ -153,26 +153,26 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             }
             return Ok(render::data(session.format, &trigger, || text)?);
         }
-        Command::Set { which, files, settings } => {
+        Command::Set { target, files, settings } => {
             let (workflow, settings) =
-                (&settings.workflow, settings.read(session, which.site.as_deref(), files).await?);
+                (&settings.workflow, settings.read(session, target.site.as_deref(), files).await?);
             if workflow.is_none() && settings == Settings::default() {
                 let error = invalid("no change given");
                 return Err(error.with_next_step("Run `fleetctl trigger set --help` for the settings.").into());
             }
             let change = Change {
-                trigger: which.name,
-                source: source_of(session, workflow.as_deref(), which.site.as_deref()).await?,
+                trigger: target.which.trigger,
+                source: source_of(session, workflow.as_deref(), target.site.as_deref()).await?,
                 settings,
             };
-            session.run(triggers::SET, which.site.as_deref(), change).await?
+            session.run(triggers::SET, target.site.as_deref(), change).await?
         }
-        Command::Enable(which) => which.run(session, triggers::ENABLE).await?,
-        Command::Disable(which) => which.run(session, triggers::DISABLE).await?,
-        Command::Delete { which, discard, yes } => {
-            confirm(yes, &format!("Delete trigger {}?", which.name))?;
-            let deletion = Deletion { trigger: which.name, discard: discard.unwrap_or_default() };
-            let trigger = session.run(triggers::DELETE, which.site.as_deref(), deletion).await?;
+        Command::Enable(target) => target.run(session, triggers::ENABLE).await?,
+        Command::Disable(target) => target.run(session, triggers::DISABLE).await?,
+        Command::Delete { target, discard, yes } => {
+            confirm(yes, &format!("Delete trigger {}?", target.which.trigger))?;
+            let deletion = Deletion { trigger: target.which.trigger, discard: discard.unwrap_or_default() };
+            let trigger = session.run(triggers::DELETE, target.site.as_deref(), deletion).await?;
             render::data(session.format, &trigger, String::new)?;
             render::say(&format!("Deleted trigger {}.", trigger.name));
             return Ok(());

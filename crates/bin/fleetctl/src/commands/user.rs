@@ -3,8 +3,8 @@
 use clap::Subcommand;
 use fleet_core::Error;
 use fleet_operations::Nothing;
-use fleet_operations::users::{self, Change, New, NewPassword, Who};
-use fleet_operations::views::User;
+use fleet_operations::accounts::users::{self, Change, New, NewPassword, Who};
+use fleet_operations::accounts::views::User;
 use fleet_protocol::scope::Scope;
 
 use super::scope::ScopeFlags;
@@ -46,10 +46,7 @@ pub(crate) enum Command {
         use_provider: bool,
     },
     /// Set a new password, print it, and end all sessions of the user
-    Reset {
-        /// Name of the user
-        name: String,
-    },
+    Reset(Who),
     /// Replace your own password; asks for the current and the new one, or reads them as two lines of standard input
     Password {
         /// Your name as a user
@@ -91,7 +88,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             let scope = scope.given().or(no_scope.then(Scope::default));
             set(Change { user: name, role, disabled: None, scope, use_provider }).await?
         }
-        Command::Reset { name } => session.run(users::RESET, None, Who { user: name }).await?,
+        Command::Reset(who) => session.run(users::RESET, None, who).await?,
         Command::Disable { name } => set(Change { user: name, disabled: Some(true), ..Change::default() }).await?,
         Command::Enable { name } => set(Change { user: name, disabled: Some(false), ..Change::default() }).await?,
     };

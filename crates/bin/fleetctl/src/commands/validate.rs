@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::{self, FileReport, Validation};
+use fleet_operations::workflows::views::validation::{self, FileReport, Validation};
 use fleet_workflow::{Problem, Severity};
 
 use crate::cli::ValidateFlags;
@@ -45,7 +45,14 @@ fn of_code(path: &str, error: &Error) -> Problem {
     let place = format!("{}:", Path::new(path).file_name().unwrap_or_default().to_string_lossy());
     let number = |rest: &str| rest.split(|character: char| !character.is_ascii_digit()).next()?.parse().ok();
     let line = error.message.split(&place).skip(1).find_map(number).unwrap_or(1);
-    Problem { pointer: String::new(), line, column: 1, message: error.message.clone(), severity: Severity::Error }
+    Problem {
+        pointer: String::new(),
+        line,
+        column: 1,
+        message: error.message.clone(),
+        severity: Severity::Error,
+        missing_argument: None,
+    }
 }
 
 fn is_valid(problems: &[Problem]) -> bool {
@@ -74,15 +81,15 @@ fn name(file: &str) -> &str {
     if file == STDIN { "<stdin>" } else { file }
 }
 
-fn view(problem: &Problem) -> views::Problem {
-    views::Problem {
+fn view(problem: &Problem) -> validation::Problem {
+    validation::Problem {
         pointer: problem.pointer.clone(),
         line: problem.line,
         column: problem.column,
         severity: match problem.severity {
-            Severity::Error => views::Severity::Error,
-            Severity::Warning => views::Severity::Warning,
-            Severity::Note => views::Severity::Note,
+            Severity::Error => validation::Severity::Error,
+            Severity::Warning => validation::Severity::Warning,
+            Severity::Note => validation::Severity::Note,
         },
         message: problem.message.clone(),
     }

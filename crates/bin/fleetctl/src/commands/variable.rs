@@ -1,7 +1,7 @@
 //! `variable`: the plain settings that the jobs of a namespace read.
 
 use clap::{Args, Subcommand};
-use fleet_operations::variables::{self, NewValue, Selection, Which};
+use fleet_operations::state::variables::{self, NewValue, Selection, Which};
 
 use super::confirm;
 use crate::error::Failure;
@@ -14,8 +14,8 @@ use crate::session::Session;
 pub(crate) enum Command {
     /// List variables with their values
     List {
-        /// Only this namespace
-        namespace: Option<String>,
+        #[command(flatten)]
+        selection: Selection,
         /// Site to list [default: the site of the endpoint]
         #[arg(long)]
         site: Option<String>,
@@ -63,8 +63,8 @@ impl Name {
 
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
     match command {
-        Command::List { namespace, site } => {
-            let found = session.run(variables::LIST, site.as_deref(), Selection { namespace }).await?;
+        Command::List { selection, site } => {
+            let found = session.run(variables::LIST, site.as_deref(), selection).await?;
             let rows =
                 found.variables.iter().map(|one| vec![one.namespace.clone(), one.name.clone(), one.value.to_string()]);
             render::data(session.format, &found, || render::table(&["NAMESPACE", "NAME", "VALUE"], rows))?;

@@ -1,8 +1,8 @@
 //! `version`: prints the version of this program, or those of all nodes.
 
 use fleet_core::ErrorKind;
-use fleet_operations::views::Version;
-use fleet_operations::views::maintenance::NodeVersion;
+use fleet_operations::maintenance::views::NodeVersion;
+use fleet_operations::members::status::views::Version;
 use fleet_operations::{Nothing, maintenance};
 
 use crate::error::Failure;

@@ -1,7 +1,8 @@
 //! `whoami`: shows the caller.
 
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::{Nothing, users};
+use fleet_operations::Nothing;
+use fleet_operations::accounts::users;
 use fleet_protocol::scope::Scope;
 
 use crate::error::Failure;

@@ -11,9 +11,10 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::schedules::{self, Preview, Settings};
-use fleet_operations::views::{DeployedWorkflow, DeployedWorkflows};
-use fleet_operations::workflows::without_version;
-use fleet_operations::workflows::{self, Deployment, List, Source, Which};
+use fleet_operations::submission::Source;
+use fleet_operations::workflow_names::without_version;
+use fleet_operations::workflows::views::{DeployedWorkflow, DeployedWorkflows};
+use fleet_operations::workflows::{self, Deployment, List, Which};
 use serde_json::Value;
 
 use crate::code::project::workflow_files;

@@ -16,8 +16,8 @@ use std::time::Duration;
 use fleet_accounts::ProviderSettings;
 use fleet_diagnostics::config::Document;
 use fleet_effects::{BrowserDefaults, ClientFiles, Proxy, TlsFiles};
-use fleet_grpc_server::Preferences;
 use fleet_job_runtime::job_files::FileLimits;
+use fleet_submission::Preferences;
 use fleet_workflow::dsl::tools::{STANDARD_SERVERS, is_server_name};
 use serde_json::{Map, Value};
 

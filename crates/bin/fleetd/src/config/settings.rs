@@ -9,13 +9,12 @@ use clap::Args;
 use fleet_accounts::ProviderSettings;
 use fleet_checks::risks::SandboxDoubt;
 use fleet_core::{Error, ErrorKind, SiteName, limits};
-use fleet_effects::Sandbox;
-use fleet_effects::{BrowserDefaults, InstalledTools, Proxy, SPEAKS_KAFKA, TlsFiles};
-use fleet_grpc_server::Preferences;
+use fleet_effects::{BrowserDefaults, InstalledTools, Proxy, SPEAKS_KAFKA, Sandbox, TlsFiles};
 use fleet_http_server::Base;
 use fleet_job_runtime::job_files::FileLimits;
 use fleet_node::decisions::placement::HOST_CAPABILITY;
 use fleet_node::decisions::site_rules::SiteSet;
+use fleet_submission::Preferences;
 use fleet_trust::identity::{is_host_port, is_plain};
 use fleet_workflow::SECRET_WORD;
 use fleet_workflow::platform::{Platform, WINDOWS_SHELL_WORD};
@@ -502,7 +501,7 @@ fn parse_address(place: &str, text: &str, problems: &mut Vec<String>) -> SocketA
 
 fn parse_site(place: &str, name: &str, problems: &mut Vec<String>) -> Option<SiteName> {
     // A valid site name needs no escape, so escaping changes only invalid texts.
-    shown(name).parse().map_err(|problem: String| problems.push(format!("{place}: {problem}"))).ok()
+    shown(name).parse().map_err(|problem| problems.push(format!("{place}: {problem}"))).ok()
 }
 
 fn parse_sites(key: &str, names: Option<Vec<String>>, problems: &mut Vec<String>) -> Option<SiteSet> {

@@ -29,11 +29,11 @@ pub(super) struct Seen {
 }
 
 #[derive(Default)]
-struct Shared {
+struct SeenCalls {
     seen: Mutex<BTreeMap<(String, String), Seen>>,
 }
 
-impl Shared {
+impl SeenCalls {
     fn note(&self, step: &str, key: &str, change: impl FnOnce(&mut Seen)) {
         let mut seen = self.seen.lock();
         let entry = (step.to_owned(), key.to_owned());
@@ -45,7 +45,7 @@ impl Shared {
 
 /// A running recorder; dropping it stops the service.
 pub(super) struct Recorder {
-    shared: Arc<Shared>,
+    shared: Arc<SeenCalls>,
     address: SocketAddr,
     server: JoinHandle<()>,
 }
@@ -56,7 +56,7 @@ impl Recorder {
     /// # Errors
     /// If no port is free.
     pub(super) async fn start(delay: Duration) -> std::io::Result<Self> {
-        let shared = Arc::new(Shared::default());
+        let shared = Arc::new(SeenCalls::default());
         let listener = TcpListener::bind(("127.0.0.1", 0)).await?;
         let address = listener.local_addr()?;
         let routes = Router::new().route("/{step}", post(take)).with_state((Arc::clone(&shared), delay));
@@ -86,7 +86,7 @@ impl Drop for Recorder {
 }
 
 async fn take(
-    State((shared, delay)): State<(Arc<Shared>, Duration)>,
+    State((shared, delay)): State<(Arc<SeenCalls>, Duration)>,
     Path(step): Path<String>,
     headers: HeaderMap,
 ) -> impl IntoResponse {

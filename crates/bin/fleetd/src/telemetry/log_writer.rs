@@ -150,7 +150,7 @@ mod tests {
 
     use super::*;
 
-    const PATIENCE: Duration = Duration::from_secs(10);
+    const FLUSH_TIMEOUT: Duration = Duration::from_secs(10);
 
     /// An output that takes `room` more bytes and then fails, as a full disk does.
     #[derive(Clone, Default)]
@@ -191,11 +191,11 @@ mod tests {
         for line in ["one\n", "two two\n", "three\n"] {
             log.write_all(line.as_bytes()).expect("a node never sees a failing log");
         }
-        log.flush(PATIENCE);
+        log.flush(FLUSH_TIMEOUT);
         assert_eq!(disk.text(), "one\ntwo ");
         disk.lock().1 = 1_000;
         log.write_all(b"four\n").unwrap();
-        log.flush(PATIENCE);
+        log.flush(FLUSH_TIMEOUT);
         assert_eq!(disk.text(), "one\ntwo \nlost 2\nfour\n");
     }
 

@@ -1,14 +1,15 @@
 //! Brings the events of applied entries to a node without a copy, but only while somebody there waits for them.
 //!
-//! After any gap, its watchers get [`Event::StateReplaced`], as after a snapshot, and read the state again.
+//! Whenever the node may have missed entries, its watchers get [`Event::StateReplaced`], as they do after a snapshot.
+//! They then read the state again.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_model::fsm::Event;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Notify, broadcast, watch};
 
-use crate::fsm::Event;
 use crate::member::Member;
 use crate::network::{ExchangeError, ask_leader};
 use crate::state_machine::AppliedEntry;
@@ -25,7 +26,7 @@ const CONTINUED_FOR: Duration = Duration::from_secs(1);
 /// Most entries in a response.
 const ENTRIES_MAX: usize = 256;
 
-/// While it exists, [`Group::applied`](crate::Group::applied) has the entries also on a node without a copy.
+/// While this value exists, [`Group::applied`](crate::Group::applied) delivers entries even on a node without a copy.
 #[derive(Debug)]
 pub struct Attention(#[expect(dead_code, reason = "the member counts the receivers")] watch::Receiver<()>);
 
@@ -54,7 +55,8 @@ impl Demand {
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Entries(Vec<Arc<AppliedEntry>>);
 
-/// The entries with events after the index `after`, on the leader. `applied` must be subscribed already.
+/// The leader's response to a node that asks for the entries with events after the index `after`. If there are none, it
+/// waits for one. The caller subscribes `applied` beforehand, so that no entry is missed.
 pub(crate) async fn answer(
     member: &Member,
     mut applied: broadcast::Receiver<Arc<AppliedEntry>>,

@@ -1,20 +1,21 @@
-//! Whether this node holds a copy or an excerpt, and what has changed in it. The state machine shares that with the tasks.
+//! Whether this node holds a copy or an excerpt, and which rows have recently changed. The state machine writes these
+//! facts, and the group's tasks read them.
 
 use fleet_core::GroupId;
-use fleet_store::state::tables::EXCERPT;
+use fleet_store::tables::EXCERPT;
 use fleet_store::{ExcerptMark, StateRead, Store};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::recent::Recent;
 
-/// What this node holds.
+/// The kind of state that this node holds, and its recent changes.
 #[derive(Debug)]
 pub(crate) struct Holding {
     /// The mark of the stored excerpt; `None` with a copy.
     pub(crate) excerpt: watch::Sender<Option<ExcerptMark>>,
     pub(crate) recent: Mutex<Recent>,
-    /// Changes after a commit that other nodes need for their excerpts.
+    /// Signals each commit that has changed a row of the excerpt, so that the leader syncs it.
     pub(crate) news: watch::Sender<()>,
 }
 
@@ -35,12 +36,12 @@ impl Holding {
         self.excerpt.borrow().is_none()
     }
 
-    /// Lets a task rest while this node has no copy.
+    /// Waits until this node has a copy.
     pub(crate) async fn until_copy(&self) {
         drop(self.excerpt.subscribe().wait_for(Option::is_none).await);
     }
 
-    /// Lets a task rest while this node has a copy.
+    /// Waits until this node has only an excerpt.
     pub(crate) async fn until_excerpt(&self) {
         drop(self.excerpt.subscribe().wait_for(Option::is_some).await);
     }

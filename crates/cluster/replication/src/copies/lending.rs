@@ -1,4 +1,5 @@
-//! Answers the lookups of nodes without a copy. A query needs several round trips, so its state stays open for a moment.
+//! The leader's side of reads from nodes without a copy. A query needs several round trips that must all see the same
+//! state, so the leader keeps that state open for a moment.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,13 +17,13 @@ use crate::snapshot;
 const OPEN_FOR: Duration = Duration::from_millis(500);
 /// Most open states.
 const OPEN_MAX: usize = 1_024;
-/// A response answers no further lookup after this many bytes.
+/// Once a response has this many bytes, the remaining lookups are left for the next request.
 const RESPONSE_BYTES: usize = 1024 * 1024;
 
-/// The answers to the first lookups of a request.
+/// The rows for the lookups of a request, in their order. Later lookups are left out if the response is large.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Answers {
-    /// The applied index of their state.
+    /// The applied index of the state from which the rows come.
     pub(crate) index: u64,
     pub(crate) rows: Vec<Vec<RawRow>>,
 }
@@ -37,7 +38,7 @@ impl LentStates {
     }
 }
 
-/// Answers from the state at `index` if that is still open, and otherwise from the current one.
+/// Answers `lookups` from the state at `index` if that is still open, and otherwise from the current state.
 pub(crate) fn answer(
     member: &Member,
     store: &Store,

@@ -1,5 +1,5 @@
-//! What the latest entries have changed. Every node with a copy remembers that, so a new leader can continue the updates of
-//! its predecessor. Pure.
+//! The changes of the latest entries. Every node with a copy remembers them, so a new leader can continue the updates
+//! of its predecessor. Pure.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -12,7 +12,7 @@ const ITEMS_MAX: usize = 4_096;
 /// Items with the indexes of their entries, the oldest first.
 #[derive(Debug)]
 pub(crate) struct History<T> {
-    /// It has all items of the entries after this index.
+    /// No item of an entry after this index has been forgotten.
     complete_after: u64,
     items: VecDeque<(u64, T)>,
 }
@@ -37,13 +37,13 @@ impl<T> History<T> {
         (index >= self.complete_after).then(|| self.items.range(first..).map(|(_, item)| item))
     }
 
-    /// An index after which there are no items yet.
+    /// The index of the newest item, or that of the history's start if it has none.
     pub(crate) fn end(&self) -> u64 {
         self.items.back().map_or(self.complete_after, |(index, _)| *index)
     }
 }
 
-/// The changes.
+/// The recent changes, in the two forms that nodes without a copy need.
 #[derive(Debug)]
 pub(crate) struct Recent {
     /// The changed rows of the excerpt. They are noted before their commit, so no reader sees a change that is missing here.

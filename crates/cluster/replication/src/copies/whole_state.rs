@@ -1,4 +1,4 @@
-//! Reads any part of the state on any node: from its own copy, or else from that of the leader.
+//! Reads any part of the state on any node: from the node's own copy, or else from the leader's.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +20,8 @@ const ROUND_TIMEOUT: Duration = Duration::from_secs(2);
 /// The retry delay after a failure.
 const RETRY_AFTER: Duration = Duration::from_millis(200);
 
-/// The state with its jobs. Like every copy, it may be a little old. Drop it soon, as a [`StateReader`].
+/// The state including its jobs. Like every copy, it may be a little old. Drop it soon, because it may hold a
+/// [`StateReader`] open.
 #[derive(Debug)]
 pub struct WholeState(Source);
 
@@ -41,11 +42,11 @@ impl WholeState {
         Self(Source::Leader(member))
     }
 
-    /// The result of `query` for one consistent state. The query must have no effects, because a node without a copy first
-    /// runs it with missing rows.
+    /// The result of `query` for one consistent state. The query must have no side effects, because a node without a
+    /// copy runs it several times, at first with missing rows.
     ///
     /// # Errors
-    /// Those of `query`; `Unavailable` if a node without a copy does not reach the leader.
+    /// The error of `query`, or `Unavailable` if a node without a copy cannot get the rows from the leader.
     pub async fn read<T>(&self, query: impl Fn(&StateReader) -> Result<T, Error>) -> Result<T, Error> {
         self.read_async(move |state| std::future::ready(query(&state))).await
     }
@@ -53,7 +54,7 @@ impl WholeState {
     /// Like [`Self::read`], for a query that also reads blobs.
     ///
     /// # Errors
-    /// The same.
+    /// The error of `query`, or `Unavailable` if a node without a copy cannot get the rows from the leader.
     pub async fn read_async<T, Reading>(&self, query: impl Fn(StateReader) -> Reading) -> Result<T, Error>
     where
         Reading: Future<Output = Result<T, Error>>,
@@ -75,8 +76,10 @@ impl WholeState {
             lookups.truncate(LOOKUPS_MAX);
             let answers = Box::pin(fetch(member, index, lookups.clone())).await;
             let answers = answers.map_err(|source| unavailable("no leader has replied").with_source(source))?;
+
             // Rows of two states must not be mixed.
-            if index.replace(answers.index) != Some(answers.index) {
+            let is_other_state = index.replace(answers.index) != Some(answers.index);
+            if is_other_state {
                 fetched = FetchedRows::default();
             }
             fetched.extend(lookups.into_iter().zip(answers.rows));

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_core::site_clock::Reading;
 use fleet_core::{NodeId, Timestamp};
-use fleet_store::record::Gap;
+use fleet_model::time::record::Gap;
 
 use super::{TOLERANCE, is_possible, lead_ms};
 
@@ -24,17 +24,18 @@ pub struct Witnesses {
 }
 
 impl Witnesses {
-    /// The time of a majority of the voters. One clock confirms nothing, so beside a single voter all members count.
+    /// The time on which a majority of the voters agrees. One clock confirms nothing, so if there is only one voter,
+    /// all members count.
     pub fn majority(&self) -> Option<Reading> {
         let counts = |node: &NodeId| self.voters.contains(node) || self.voters.len() == 1;
-        let seats = self.voters.iter().chain(&self.learners).filter(|node| counts(node)).count();
+        let electorate = self.voters.iter().chain(&self.learners).filter(|node| counts(node)).count();
         let possible = self.clocks().filter(|(node, reading)| counts(node) && is_possible(*reading));
         let readings: Vec<Reading> = possible.map(|(_, reading)| reading).collect();
 
         // The leader's clock comes first, so it stays the site's clock while it belongs to the majority.
         readings.iter().copied().find(|candidate| {
             let agreeing = readings.iter().filter(|other| other.distance_to(*candidate) <= TOLERANCE).count();
-            agreeing >= 2 && agreeing > seats / 2
+            agreeing >= 2 && agreeing > electorate / 2
         })
     }
 
@@ -47,11 +48,14 @@ impl Witnesses {
         }
     }
 
-    /// Whether another voter's clock fits a log that ends at `from`, and is much earlier than `site`.
+    /// Whether another voter contradicts the gap that begins at `from`: its clock agrees with `from` or is later, but
+    /// is more than [`Gap::MIN`] behind `site`.
     pub(super) fn contradict(&self, from: Timestamp, site: Reading) -> bool {
         let mut voters = self.others.iter().filter(|(node, _)| self.voters.contains(node));
         voters.any(|(_, clock)| {
-            from.saturating_since(clock.time) <= TOLERANCE && Gap::between(clock.time, site.time_at(clock.at)).is_some()
+            let fits_log = from.saturating_since(clock.time) <= TOLERANCE;
+            let is_far_behind = Gap::between(clock.time, site.time_at(clock.at)).is_some();
+            fits_log && is_far_behind
         })
     }
 

@@ -12,16 +12,17 @@ use bytes::Bytes;
 use fleet_core::site_clock::SiteClock;
 use fleet_core::timing::Timing;
 use fleet_core::{Digest, GroupId, JobId, NodeId, SystemClock, Timestamp};
-use fleet_replication::command::{Action, Command, Outcome};
-use fleet_replication::fsm::{Applied, EntryPosition};
+use fleet_model::command::{Action, Command, Outcome};
+use fleet_model::fsm::{Applied, EntryPosition};
+use fleet_model::jobs;
+use fleet_model::jobs::record::CommandId;
+use fleet_model::site::tables::SITE;
 use fleet_replication::{
     ApplyCommands, CallError, CallFuture, Error, Group, GroupConfig, GroupNetwork, SiteNode, SiteView, Status,
     TimeConfig,
 };
-use fleet_store::record::{BlobUse, CommandId, Content};
-use fleet_store::state::jobs;
-use fleet_store::state::tables::{BLOB_USES, SITE};
-use fleet_store::{MemoryDisk, Record, StateRead, StateTable, StateTransaction, Store};
+use fleet_store::tables::BLOB_USES;
+use fleet_store::{BlobUse, Content, InExcerpt, MemoryDisk, Record, StateRead, StateTable, StateTransaction, Store};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
@@ -40,7 +41,7 @@ impl Record for Seen {
     const NAME: &'static str = "command seen";
 }
 
-const ORDER: StateTable<u64, Seen> = StateTable::new(240, "order");
+const ORDER: StateTable<u64, Seen> = StateTable::new(240, "order", InExcerpt::No);
 
 /// Records all commands in the order of their application, except the group's internal ones.
 pub(crate) fn remember(

@@ -172,6 +172,7 @@ pub fn complete(yaml: &str, workflow: &Workflow, known: &dyn Fn(&str) -> Option<
 fn needs_sample(task: &Task, workflow: &Workflow) -> bool {
     match &task.kind {
         TaskKind::Call(Call::Function(call)) => !workflow.components.functions.contains_key(&call.function),
+        TaskKind::Call(Call::List(_)) => false,
         TaskKind::Call(_) | TaskKind::Run(_) | TaskKind::Listen(_) => true,
         _ => false,
     }

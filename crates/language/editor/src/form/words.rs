@@ -44,7 +44,7 @@ const FIELDS: &[(&str, &str, &str, &str)] = &[
     ("", "/metadata/fleet/collect", "Collect the results", "The next task then receives each item with its result. Inside the loop, `.` then begins as the item, so check the paths there."),
     ("", "/metadata/fleet/parallel", "Items at the same time…", "Without a number, the items take turns."),
     ("", "/while", "Repeat only while…", "Checked before each item."),
-    ("", "/set", "Values", "They replace the data: the next task receives only these. Filter a list with `${ .rows | map(select((.paid | tostring | ascii_downcase) == \"true\")) }`, sort it with `${ .rows | sort_by(.amount | tonumber) }`, or sum it with `${ .rows | map(.amount | tonumber) | add // 0 }`."),
+    ("", "/set", "Values", "They replace the data: the next task receives only these. To filter, sort or sum rows, add a task of the group Lists."),
     ("", "/wait", "Wait for", "For example `30s`, `5 min` or `2h`."),
     ("", "/fork/compete", "First branch wins", "If true, the other branches are cancelled when one completes."),
     ("", "/catch/errors", "Errors to catch…", "For example `with: {status: 503}`. Without it, all errors."),

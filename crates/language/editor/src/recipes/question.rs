@@ -53,6 +53,44 @@ pub enum Kind {
     Zone,
 }
 
+/// Why an answer is refused. The message says what to write instead.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum AnswerError {
+    /// It is above the limit.
+    #[error("use at most {ANSWER_BYTES_MAX} bytes; you can extend it in the workflow later")]
+    TooLong,
+    /// It has no text.
+    #[error("an answer is required")]
+    Empty,
+    /// It would be evaluated.
+    #[error("`${{` would begin an expression; you can add one in the workflow later")]
+    Expression,
+    /// It has a character that its kind does not allow.
+    #[error("remove the line break or control character")]
+    ControlCharacter,
+    /// It is no [`Kind::Name`].
+    #[error("use only letters, digits and hyphens")]
+    NotName,
+    /// It is no [`Kind::Url`].
+    #[error("begin with `https://` or `http://`")]
+    NotUrl,
+    /// It is no path below a connection.
+    #[error("begin with `/`, because the connection has the first part of the address")]
+    NotPath,
+    /// It would be read as a URI template.
+    #[error("write braces as `%7B` and `%7D`")]
+    Braces,
+    /// It is no [`Kind::Lookup`].
+    #[error("write `{{value}}` where the value belongs, and no other braces")]
+    NotLookup,
+    /// It is no [`Kind::Zone`].
+    #[error("name a time zone such as `Europe/Berlin` or `UTC`")]
+    NotZone,
+    /// It is no [`Kind::Time`].
+    #[error("write a time from `00:00` to `23:59`")]
+    NotTime,
+}
+
 impl Question {
     /// The questions that every recipe has.
     pub(super) fn for_names(recipe: &str) -> [Self; 2] {
@@ -72,43 +110,37 @@ impl Question {
     }
 
     /// The text that the workflow gets for the `typed` answer, or the reason to refuse it.
-    pub fn read(&self, typed: &str) -> Result<String, String> {
+    pub fn read(&self, typed: &str) -> Result<String, AnswerError> {
         let text = typed.trim().replace("\r\n", "\n");
         if text.len() > ANSWER_BYTES_MAX {
-            return Err(format!("use at most {ANSWER_BYTES_MAX} bytes; you can extend it in the workflow later"));
+            return Err(AnswerError::TooLong);
         }
         if let Some(reason) = self.refusal(&text) {
-            return Err(reason.to_owned());
+            return Err(reason);
         }
 
         if self.kind == Kind::Time {
-            let time = Time::strptime("%H:%M", &text).map_err(|_| "write a time from `00:00` to `23:59`")?;
+            let time = Time::strptime("%H:%M", &text).map_err(|_| AnswerError::NotTime)?;
             return Ok(format!("{} {}", time.minute(), time.hour()));
         }
         Ok(text)
     }
 
-    fn refusal(&self, text: &str) -> Option<&'static str> {
+    fn refusal(&self, text: &str) -> Option<AnswerError> {
         let is_allowed = |letter: char| !letter.is_control() || (self.kind == Kind::Lines && "\n\t".contains(letter));
         let is_word = |word: &str| word.chars().all(|letter| letter.is_ascii_alphanumeric());
         let has_braces = |text: &str| text.contains(['{', '}']);
 
         Some(match self.kind {
-            _ if text.is_empty() => "an answer is required",
-            _ if text.contains("${") => "`${` would begin an expression; you can add one in the workflow later",
-            _ if !text.chars().all(is_allowed) => "remove the line break or control character",
-            Kind::Name if !text.split('-').all(is_word) => "use only letters, digits and hyphens",
-            Kind::Url if !text.starts_with("http://") && !text.starts_with("https://") => {
-                "begin with `https://` or `http://`"
-            }
-            Kind::Endpoint | Kind::Lookup if !text.starts_with('/') => {
-                "begin with `/`, because the connection has the first part of the address"
-            }
-            Kind::Url | Kind::Endpoint if has_braces(text) => "write braces as `%7B` and `%7D`",
-            Kind::Lookup if !text.contains(VALUE) || has_braces(&text.replace(VALUE, "")) => {
-                "write `{value}` where the value belongs, and no other braces"
-            }
-            Kind::Zone if jiff::tz::db().get(text).is_err() => "name a time zone such as `Europe/Berlin` or `UTC`",
+            _ if text.is_empty() => AnswerError::Empty,
+            _ if text.contains("${") => AnswerError::Expression,
+            _ if !text.chars().all(is_allowed) => AnswerError::ControlCharacter,
+            Kind::Name if !text.split('-').all(is_word) => AnswerError::NotName,
+            Kind::Url if !text.starts_with("http://") && !text.starts_with("https://") => AnswerError::NotUrl,
+            Kind::Endpoint | Kind::Lookup if !text.starts_with('/') => AnswerError::NotPath,
+            Kind::Url | Kind::Endpoint if has_braces(text) => AnswerError::Braces,
+            Kind::Lookup if !text.contains(VALUE) || has_braces(&text.replace(VALUE, "")) => AnswerError::NotLookup,
+            Kind::Zone if jiff::tz::db().get(text).is_err() => AnswerError::NotZone,
             _ => return None,
         })
     }

@@ -169,5 +169,5 @@ impl<'a> Place<'a> {
 }
 
 fn problem(pointer: &str, Position { line, column }: Position, message: String) -> Problem {
-    Problem { pointer: pointer.to_owned(), line, column, message, severity: Severity::Error }
+    Problem { pointer: pointer.to_owned(), line, column, message, severity: Severity::Error, missing_argument: None }
 }

@@ -164,7 +164,6 @@ fn for_loop(node: &Node<'_>) -> Converted {
 }
 
 fn parallel_loop(node: &Node<'_>) -> Converted {
-    node.warn("the items run one after another, because they share the variables");
     let timeout = json!({"after": task::duration(&node.number("timeout_per_item", 60))});
     let isolation = Some((node.is_set("fail_fast", false)?, timeout));
     Ok(Action::For(Box::new(For { isolation, ..over(node, &node.json("items").ok_or("`items` is missing")?) })))
@@ -222,10 +221,8 @@ fn retry(node: &Node<'_>) -> Converted {
     if multiplier > 1.0 {
         policy["backoff"] = json!({"exponential": {}});
     }
-    let longest_ms = delay_seconds * 1000.0 * 2_f64.powf(attempts - 2.0);
-    if multiplier > 1.0 && (multiplier != 2.0 || longest_ms > node.amount("max_delay_ms", f64::MAX)?) {
-        node.warn("the delay doubles after each attempt, whatever `backoff_multiplier` and `max_delay_ms` say");
-    }
+    // Other delays change only the time that the attempts take.
+    node.accept("max_delay_ms");
     Ok(Action::Try(json!({"retry": policy})))
 }
 

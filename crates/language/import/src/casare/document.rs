@@ -11,6 +11,9 @@ use crate::jq;
 /// The namespace of all converted workflows, in which they also find their subflows.
 pub(super) const NAMESPACE: &str = "casare";
 
+/// The place where the functions for local times find the robot's time zone.
+const ZONE: &str = "$context.zone";
+
 /// The name of a workflow: at most 63 lower-case letters, digits and hyphens.
 pub(super) fn workflow_name(text: &str) -> String {
     let words = text.split(|character: char| !character.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
@@ -55,8 +58,13 @@ pub(super) fn write(settings: &Settings, plan: &Plan, mut tasks: Vec<Value>) -> 
     // `IN` also makes the workflow require interpreter version 6, whose loops and errors the tasks rely on.
     let export = json!({"as": r#"${ {vars: (. + ($input | if type | IN("object") then . else {} end))} }"#});
     tasks.insert(0, json!({"_variables": {"set": defaults, "export": export}}));
+    let output = json!({"as": expression(&output(settings, plan))});
+    if tasks.iter().chain([&output]).any(|part| part.to_string().contains(ZONE)) {
+        let export = json!({"as": "${ $context + {zone: .offsets} }"});
+        tasks.insert(1, json!({"_zone": {"call": "files.timeZone", "export": export}}));
+    }
     workflow["do"] = tasks.into();
-    workflow["output"] = json!({"as": expression(&output(settings, plan))});
+    workflow["output"] = output;
     workflow
 }
 

@@ -1,10 +1,9 @@
 //! Decides which workbooks need a draft.
 //!
-//! Excel keeps changes in memory until a node saves them, while Fleet's tools save every write. So if a file can only
-//! discard the changes of a workbook, its nodes work on a copy: the draft.
+//! Excel keeps changes in memory until a node saves them, while Fleet's tools save every write. So if a file may discard
+//! the changes of a workbook, its nodes work on a copy: the draft. A node that saves copies it over the workbook.
 //!
-//! A draft never replaces its workbook, because that would undo every write that reached the workbook in another way.
-//! In case of doubt there is no draft: the writes are saved, and the nodes warn.
+//! That needs every write and every close to name its workbook. Otherwise there is no draft, and the file is refused.
 
 use std::collections::BTreeSet;
 
@@ -34,8 +33,9 @@ impl Drafts {
     pub(super) fn find(graph: &Graph, settings: &Settings) -> Self {
         let of_type = |name| (0..graph.vertices.len()).filter(move |index| graph.vertices[*index].type_name == name);
         let mut written: BTreeSet<Option<usize>> = of_type(WRITE).map(|node| opener(graph, node)).collect();
-        // A variable can carry any workbook to another file.
-        if !settings.outputs.is_empty() || graph.vertices.iter().any(|vertex| SHARING.contains(&vertex.type_name)) {
+        let is_sharing =
+            !settings.outputs.is_empty() || graph.vertices.iter().any(|vertex| SHARING.contains(&vertex.type_name));
+        if is_sharing && of_type(OPEN).any(|open| is_passed_on(graph, settings, open)) {
             written.insert(None);
         }
         let closed: BTreeSet<(Option<usize>, bool)> = of_type(CLOSE)
@@ -44,7 +44,7 @@ impl Drafts {
         let is_certain = !written.contains(&None) && closed.iter().all(|(opener, _)| opener.is_some());
         let needs_draft = |open: &usize| {
             let vertex = &graph.vertices[*open];
-            let is_discarded = closed.contains(&(Some(*open), false)) && !closed.contains(&(Some(*open), true));
+            let is_discarded = closed.contains(&(Some(*open), false));
             // A workbook that does not exist yet cannot be copied.
             let must_exist =
                 !vertex.parameters.has("create_if_missing") || flag(vertex, "create_if_missing") == Some(false);
@@ -63,6 +63,21 @@ impl Drafts {
     }
 }
 
+/// Whether anything but the nodes for Excel gets the workbook of `open`. A variable can carry it to another file.
+fn is_passed_on(graph: &Graph, settings: &Settings, open: usize) -> bool {
+    let id = &graph.vertices[open].id;
+    let reads = |other: &Vertex| {
+        other.parameters.mentions(&format!("{id}.workbook"))
+            || other
+                .parameters
+                .peek_inputs()
+                .iter()
+                .any(|input| input.source == open && input.source_port == "workbook")
+    };
+    settings.outputs.iter().any(|output| output.inner.as_ref().is_some_and(|(source, _)| source == id))
+        || graph.vertices.iter().filter(|other| !other.type_name.starts_with("Excel")).any(reads)
+}
+
 /// The node that certainly opened the workbook of `node`. A path or a variable may mean any workbook.
 pub(super) fn opener(graph: &Graph, node: usize) -> Option<usize> {
     let parameters = &graph.vertices[node].parameters;
@@ -76,6 +91,12 @@ pub(super) fn opener(graph: &Graph, node: usize) -> Option<usize> {
         Some(reference.trim().split_once('.')?.1 == "workbook" && !parameters.has("file_path"))
     };
     handle::linked(graph, node, "workbook", OPEN).filter(|_| is_connected || is_handle() == Some(true))
+}
+
+/// Whether a node may copy the draft of `open` over its workbook.
+pub(super) fn may_be_saved(graph: &Graph, open: usize) -> bool {
+    let saves = |vertex: &Vertex| vertex.type_name == CLOSE && flag(vertex, "save") != Some(false);
+    !is_read_only(&graph.vertices[open]) && graph.vertices.iter().any(saves)
 }
 
 pub(super) fn is_read_only(open: &Vertex) -> bool {

@@ -33,7 +33,7 @@ const TASKS_MAX: usize = 5_000;
 /// Maximum length of a task's name before its number. The workflow language allows 255 bytes.
 const NAME_BYTES_MAX: usize = 240;
 /// Names that have another meaning in `then`, or that other tasks have.
-const RESERVED: [&str; 5] = ["continue", "exit", "end", "_skip", "_variables"];
+const RESERVED: [&str; 6] = ["continue", "exit", "end", "_skip", "_variables", "_zone"];
 
 pub(super) fn tasks(
     graph: &Graph,

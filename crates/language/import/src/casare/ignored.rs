@@ -1,4 +1,4 @@
-//! Warns about the settings and data connections that the conversion has not used.
+//! Reports the settings and data connections that the conversion has not used. Those that decide a result refuse the file.
 //!
 //! The editor saves every setting of a node, so most unused ones have their default. `defaults.json` has those values,
 //! by node types, and they need no warning. A gap in that file causes a needless warning, never a missing one.
@@ -17,11 +17,33 @@ use super::types::Role;
 static DEFAULTS: LazyLock<BTreeMap<String, Map<String, Value>>> =
     LazyLock::new(|| serde_json::from_str(include_str!("defaults.json")).unwrap_or_default());
 
+/// Types without `Node`, and their settings that change a result or an effect in CasareRPA. Fleet cannot apply them.
+const DECISIVE: &[(&str, &str)] = &[
+    ("ClickElement", "trial position_x position_y"),
+    ("DatabaseConnect", "auto_commit ssl"),
+    ("DownloadFile", "overwrite"),
+    ("DriveListFiles", "include_trashed"),
+    ("ExecuteBatch", "stop_on_error"),
+    ("GetAllImages", "min_height min_width"),
+    ("GetWindowList", "include_invisible"),
+    ("ReadCSV", "quotechar"),
+    ("SheetsGetRange", "major_dimension"),
+    ("Subflow", "wait_for_result"),
+    ("TableScraper", "output_format skip_rows"),
+];
+
 /// Names the unused parameters of each node. Call it last, because a node may use the parameters of another.
 pub(super) fn report_parameters(graph: &Graph, report: &mut Report) {
     for vertex in graph.vertices.iter().filter(|vertex| !vertex.is_disabled && vertex.role != Role::Comment) {
         let settings = vertex.parameters.unused_settings().filter(|(name, value)| !is_harmless(vertex, name, value));
-        report_names(settings.map(|(name, _)| name), &format!("node `{}`", vertex.id), &vertex.place, report);
+        let (decisive, others): (Vec<&str>, Vec<&str>) =
+            settings.map(|(name, _)| name).partition(|name| is_decisive(vertex, name));
+        for name in decisive {
+            let message =
+                format!("node `{}`: Fleet supports only the default of `{name}`; remove the setting", vertex.id);
+            report.error(&vertex.place, "INVALID_CONFIG", message);
+        }
+        report_names(others.into_iter(), &format!("node `{}`", vertex.id), &vertex.place, report);
         // A reroute node passes on its first connection, whatever its port is called.
         for input in vertex.parameters.unused_inputs().skip(usize::from(vertex.role == Role::Reroute)) {
             let source = format!("{}.{}", graph.vertices[input.source].id, input.source_port);
@@ -45,6 +67,11 @@ pub(super) fn report_names<'a>(names: impl Iterator<Item = &'a str>, owner: &str
     if !names.is_empty() {
         report.warn(place, "IGNORED_SETTING", format!("{owner}: Fleet ignores {}", names.join(", ")));
     }
+}
+
+fn is_decisive(vertex: &Vertex, name: &str) -> bool {
+    let stem = vertex.type_name.trim_end_matches("Node");
+    DECISIVE.iter().any(|(own, names)| *own == stem && names.split(' ').any(|decisive| decisive == name))
 }
 
 fn is_harmless(vertex: &Vertex, name: &str, value: &Value) -> bool {

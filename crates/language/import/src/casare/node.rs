@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::expr::Expr;
 use super::graph::Vertex;
+use super::parameters::Input;
 use super::scope::Scope;
 use super::{python, reference, task};
 
@@ -196,7 +197,28 @@ impl<'a> Node<'a> {
         mask.map_or(text.clone(), |mask| text.pipe(mask))
     }
 
-    /// Reports a difference from the original that does not prevent the conversion.
+    /// Refuses a file that uses one of these ports or members of a port, which the original has and Fleet cannot give.
+    pub(crate) fn lacks(&self, names: &str) -> Result<(), String> {
+        names.split(' ').try_for_each(|name| self.refuse_readers(name, name))
+    }
+
+    /// The same for a port with a common name.
+    pub(crate) fn lacks_port(&self, name: &str) -> Result<(), String> {
+        self.refuse_readers(name, &format!("{}.{name}", self.id()))
+    }
+
+    fn refuse_readers(&self, name: &str, reference: &str) -> Result<(), String> {
+        let is_port = |input: &Input| input.source == self.index && input.source_port == name;
+        let reads = |other: &&Vertex| {
+            other.parameters.mentions(reference) || other.parameters.peek_inputs().iter().any(is_port)
+        };
+        let mut others = self.scope.graph.vertices.iter().filter(|other| other.id != self.id() && !other.is_disabled);
+        others.find(reads).map_or(Ok(()), |reader| {
+            Err(format!("Fleet cannot give its `{name}`; change the node `{}`, which uses it", reader.id))
+        })
+    }
+
+    /// Reports what the user must do or know before the file runs.
     pub(crate) fn warn(&self, message: impl std::fmt::Display) {
         self.scope.warn(message.to_string());
     }

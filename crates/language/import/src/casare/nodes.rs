@@ -15,6 +15,7 @@ mod ftp;
 mod gmail;
 mod google_drive;
 mod google_sheets;
+mod google_spreadsheets;
 mod http;
 mod keyboard;
 mod language_model;
@@ -26,6 +27,7 @@ mod powershell;
 mod quoting;
 mod screen;
 mod script;
+mod service_trigger;
 mod subflow;
 mod system;
 mod telegram;
@@ -56,6 +58,7 @@ pub(super) const TABLES: &[&[NodeType]] = &[
     gmail::TYPES,
     google_drive::TYPES,
     google_sheets::TYPES,
+    google_spreadsheets::TYPES,
     http::TYPES,
     keyboard::TYPES,
     language_model::TYPES,
@@ -66,6 +69,7 @@ pub(super) const TABLES: &[&[NodeType]] = &[
     powershell::TYPES,
     screen::TYPES,
     script::TYPES,
+    service_trigger::TYPES,
     subflow::TYPES,
     system::TYPES,
     telegram::TYPES,
@@ -81,5 +85,9 @@ pub(super) const TABLES: &[&[NodeType]] = &[
 pub(super) const WINDOWS_TABLES: &[&[NodeType]] = &[controls::TYPES, powershell::TYPES, system::TYPES];
 
 /// The jq functions of these nodes. They may call those of the data nodes.
-pub(super) const FUNCTIONS: &str =
-    concat!(include_str!("nodes/upload.jq"), include_str!("nodes/windows.jq"), include_str!("nodes/xml.jq"));
+pub(super) const FUNCTIONS: &str = concat!(
+    include_str!("nodes/browser.jq"),
+    include_str!("nodes/upload.jq"),
+    include_str!("nodes/windows.jq"),
+    include_str!("nodes/xml.jq")
+);

@@ -81,6 +81,11 @@ impl Parameters {
         self.settings.keys().map(String::as_str)
     }
 
+    /// Whether the value of a setting contains `text`.
+    pub(super) fn mentions(&self, text: &str) -> bool {
+        self.settings.values().any(|value| value.to_string().contains(text))
+    }
+
     pub(super) fn peek_inputs(&self) -> &[Input] {
         &self.inputs
     }

@@ -56,3 +56,10 @@ def before_arguments: trim | if . == "" or test("[;&|<>(!\\\\]$")
 def with_blank_rows($above): .rows as $rows | ([$above] + .rowNumbers) as $numbers
   | if $numbers[-1] - $above == ($rows | length) then $rows else [range($rows | length) as $at
     | (range($numbers[$at] + 1; $numbers[$at + 1]) | $rows[0] | map(null)), $rows[$at]] end;
+# The rows of a table with its totals and notes, which CasareRPA returns as records. Web pages have no `rowNumbers`.
+def with_rows_aside($has_header): . as {$columns, $rowNumbers} | (.setAside // []) as $aside
+  | ($aside | map(select(.kind == "title")) | length + if $has_header then 2 else 1 end) as $first
+  | reduce ($aside | map(select(.kind != "title")) | to_entries[]) as {key: $earlier, value: {$row, $cells}} (.rows;
+    (if $rowNumbers then $earlier - 1 - ($rowNumbers | bsearch($row)) else [$row - $first, 0] | max end) as $at
+    | .[:$at] + [if $rowNumbers and ($has_header | not) then $cells
+      else [$columns | to_entries[] | {(.value): ($cells[.key] // "")}] | add end] + .[$at:]);

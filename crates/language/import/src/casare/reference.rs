@@ -118,34 +118,51 @@ pub(super) fn segments(path: &str) -> Option<Vec<Value>> {
 
 pub(super) fn system_variable(name: &str) -> Option<Expr> {
     Some(Expr::jq(match name {
-        "$currentDate" => r#"now | strftime("%Y-%m-%d")"#,
-        "$currentTime" => r#"now | strftime("%H:%M:%S")"#,
-        "$currentDateTime" => r#"now | strftime("%Y-%m-%dT%H:%M:%S")"#,
+        "$currentDate" => r#"now | local_text("%Y-%m-%d")"#,
+        "$currentTime" => r#"now | local_text("%H:%M:%S")"#,
+        "$currentDateTime" => r#"now | local_text("%Y-%m-%dT%H:%M:%S")"#,
         "$timestamp" => "now | floor",
         _ => return None,
     }))
+}
+
+/// A filter that escapes a text for the single quotes of a query of Google Drive.
+pub(super) const IN_QUERY_QUOTES: &str = r#"gsub("(?<sign>['\\\\])"; "\\" + .sign)"#;
+
+/// A query of Google Drive. The values of references between its quotes are escaped, so they cannot change its conditions.
+pub(super) fn query_text(text: &str, scope: &Scope<'_>) -> Expr {
+    let mut pieces = split(text, scope);
+    for (value, _) in with_quoting(&mut pieces, '\'').filter(|(_, is_quoted)| *is_quoted) {
+        *value = value.clone().text().pipe(IN_QUERY_QUOTES);
+    }
+    join(&pieces)
+}
+
+/// The values among `pieces`, each with whether it stands between two of `quote`. A backslash escapes a quote.
+fn with_quoting<'p>(pieces: &'p mut [Piece<'_>], quote: char) -> impl Iterator<Item = (&'p mut Expr, bool)> {
+    let mut is_quoted = false;
+    let mut is_escaped = false;
+    pieces.iter_mut().filter_map(move |piece| match piece {
+        Piece::Value(value) => Some((value, is_quoted)),
+        Piece::Text(text) => {
+            for character in text.chars() {
+                is_quoted ^= character == quote && !is_escaped;
+                is_escaped = character == '\\' && !is_escaped;
+            }
+            None
+        }
+    })
 }
 
 /// A text that is a JSON object or array with references in it. Their values are escaped, so they cannot change its
 /// structure. `None` for other texts.
 pub(super) fn json_text(text: &str, scope: &Scope<'_>) -> Option<Expr> {
     let mut pieces = split(text, scope);
-    let (mut sample, mut is_quoted, mut is_escaped) = (String::new(), false, false);
-    for piece in &mut pieces {
-        match piece {
-            Piece::Text(text) => {
-                sample.push_str(text);
-                for character in text.chars() {
-                    is_quoted ^= character == '"' && !is_escaped;
-                    is_escaped = character == '\\' && !is_escaped;
-                }
-            }
-            Piece::Value(value) => {
-                sample.push('1');
-                *value = if is_quoted { value.clone().text().pipe("tojson | .[1:-1]") } else { value.pipe("tojson") };
-            }
-        }
+    let sample: String = pieces.iter().map(|piece| if let Piece::Text(text) = piece { *text } else { "1" }).collect();
+    for (value, is_quoted) in with_quoting(&mut pieces, '"') {
+        *value = if is_quoted { value.clone().text().pipe("tojson | .[1:-1]") } else { value.pipe("tojson") };
     }
+
     let sample: Value = serde_json::from_str(&sample).ok()?;
     (sample.is_object() || sample.is_array()).then(|| join(&pieces))
 }

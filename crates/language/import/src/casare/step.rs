@@ -24,6 +24,8 @@ pub(crate) struct Step {
     is_open: bool,
     /// Further ports.
     pub(super) ports: Vec<(String, Expr)>,
+    /// Members of the object that are computed only if a node reads them, each with a jq program for the object.
+    pub(super) derived: Vec<(&'static str, &'static str)>,
     /// Other names of ports, each with its port.
     pub(super) aliases: Vec<(&'static str, &'static str)>,
     /// Variables, each with the port that has its new value.
@@ -32,6 +34,8 @@ pub(crate) struct Step {
     pub(super) retry_delay_seconds: Option<f64>,
     /// Whether an error counts although the file ignores errors.
     pub(super) is_essential: bool,
+    /// Whether a retry would repeat a finished change.
+    is_once: bool,
 }
 
 impl Step {
@@ -77,6 +81,12 @@ impl Step {
         self
     }
 
+    /// Computes the member `port` from the rest of the object, and only if a node reads it.
+    pub(crate) fn derived(mut self, port: &'static str, program: &'static str) -> Self {
+        self.derived.push((port, program));
+        self
+    }
+
     /// Lets other nodes read `port` by another name.
     pub(crate) fn alias(mut self, alias: &'static str, port: &'static str) -> Self {
         self.aliases.push((alias, port));
@@ -99,9 +109,14 @@ impl Step {
         Self { is_essential: true, ..self }
     }
 
+    /// Forbids retries, because the step makes several changes.
+    pub(crate) fn once(self) -> Self {
+        Self { is_once: true, ..self }
+    }
+
     /// Whether the step calls something outside of the job, so that another attempt may succeed.
     pub(super) fn can_retry(&self) -> bool {
-        self.task.as_ref().is_some_and(|task| {
+        self.task.as_ref().filter(|_| !self.is_once).is_some_and(|task| {
             let parts = ["/run", "/try", "/do/0/fetch"];
             parts.iter().any(|part| task.pointer(part).is_some()) || task.get("call").is_some_and(|call| call != "log")
         })

@@ -88,6 +88,10 @@ fn set(step: &Step) -> Value {
 /// The value of a port in `export`. Every node has `success`.
 fn port_value(step: &Step, name: &str) -> Expr {
     let name = step.aliases.iter().find(|(alias, _)| *alias == name).map_or(name, |(_, port)| port);
+    if let Some((_, program)) = step.derived.iter().find(|(port, _)| *port == name) {
+        return Expr::jq(format!("$output | {program}"));
+    }
+
     let output = Expr::Term(format!("$output{}", jq::member(name)));
     match (step.ports.iter().find(|(port, _)| port == name), &step.task) {
         (Some((_, value @ Expr::Constant(_))), Some(_)) => value.clone(),

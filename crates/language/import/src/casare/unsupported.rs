@@ -30,6 +30,10 @@ const FAMILIES: &[(&str, &str)] = &[
         "a job cannot listen on a port; use `OAuth2TokenExchange` with the grant `client_credentials` or `refresh_token`",
     ),
     (
+        "DriveTrigger SheetsTrigger",
+        "Fleet's triggers do not know what has changed; poll `google.drive.list` or `google.sheets.read` for new items",
+    ),
+    (
         "Google* Gmail* Sheets* Drive* Docs* Calendar* Telegram* WhatsApp*",
         "Fleet has no node for this operation; use a connector, or `call: http` with a connection to the service",
     ),

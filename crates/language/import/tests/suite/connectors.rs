@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use fleet_workflow::connector;
-use fleet_workflow::machine::effect::Effect;
+use fleet_workflow::machine::effect::{Effect, HttpRequest};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use serde_json::{Value, json};
 
@@ -14,13 +14,45 @@ use crate::driver;
 const CASES: &str = r#"
 ["TelegramSendMessageNode", {"chat_id": -5, "text": "{{x}}", "parse_mode": "HTML", "reply_to_message_id": 3, "disable_notification": false}, "telegram.send", {"chat": "-5", "text": "a'b", "markup": true, "inReplyTo": 3}, {"id": 4, "chat": -5}, {"message_id": 4, "chat_id": -5, "text": "a'b", "success": true, "error": ""}]
 ["TelegramSendDocumentNode", {"chat_id": "@c", "document": "a.pdf", "filename": "{{blank}}", "caption": "c"}, "telegram.sendFile", {"chat": "@c", "path": "a.pdf", "name": null, "text": "c"}, {"id": 4}, {"message_id": 4, "document_path": "a.pdf"}]
+["TelegramSendPhotoNode", {"chat_id": "5", "photo": "https://shop.example/a", "disable_notification": true}, "telegram.sendPhoto", {"chat": "5", "url": "https://shop.example/a", "silent": true}, {"id": 4}, {"message_id": 4}]
+["TelegramSendPhotoNode", {"chat_id": "5", "photo": "{{x}}"}, "telegram.sendPhoto", {"chat": "5", "url": null, "path": "a'b"}, {}, {"photo_path": "a'b"}]
+["TelegramSendLocationNode", {"chat_id": "5", "latitude": "52.5", "longitude": 13}, "telegram.sendLocation", {"chat": "5", "latitude": 52.5, "longitude": 13}, {}, {"latitude": 52.5}]
+["TelegramEditMessageNode", {"chat_id": "5", "message_id": "4", "text": "a"}, "telegram.edit", {"chat": "5", "id": 4, "text": "a"}, {"id": 4}, {"message_id": 4, "chat_id": 5}]
+["TelegramDeleteMessageNode", {"chat_id": "5", "message_id": 4}, "telegram.delete", {"chat": "5", "id": 4}, {}, {}]
+["TelegramAnswerCallbackNode", {"callback_query_id": "q", "show_alert": true}, "telegram.answer", {"id": "q", "alert": true}, {}, {}]
+["TelegramGetUpdatesNode", {"offset": 4, "timeout": 90}, "telegram.updates", {"cursor": 4, "limit": 100, "waitSeconds": 50}, {"items": [{"update_id": 4}]}, {"updates_json": "[{\"update_id\":4}]", "count": 1, "last_update_id": 4}]
 ["GmailSendEmailNode", {"to": "a@mail.example", "cc": "", "bcc": "b@mail.example", "subject": "s", "body": "{{x}}", "body_type": "html"}, "google.gmail.send", {"to": "a@mail.example", "bcc": "b@mail.example", "subject": "s", "html": "a'b"}, {"id": "m"}, {"message_id": "m"}]
 ["GmailSendWithAttachmentNode", {"to": "a@mail.example", "subject": "s", "body": "b", "attachments": "a, b,", "attachment_list": ["c"]}, "google.gmail.send", {"to": "a@mail.example", "subject": "s", "text": "b", "attachments": ["a", "b", "c"]}, {"id": "m"}, {"attachment_count": 3}]
-["GmailSearchEmailsNode", {"query": "is:unread"}, "google.gmail.search", {"folder": "anywhere", "query": "is:unread -in:spam -in:trash", "limit": 10}, {"messages": [{"id": "m", "subject": "s", "from": "a@mail.example", "fromName": "Ada", "receivedAt": "2023-11-14T22:13:20Z"}], "count": 1}, {"messages": [{"id": "m", "subject": "s", "from": "Ada <a@mail.example>", "date": "Tue, 14 Nov 2023 22:13:20 +0000"}], "message_ids": ["m"], "message_count": 1}]
+["GmailSearchEmailsNode", {"query": "is:unread"}, "google.gmail.search", {"folder": "anywhere", "query": "is:unread -in:spam -in:trash", "limit": 10}, {"messages": [{"id": "m", "threadId": "t", "subject": "s", "snippet": "n", "labels": ["INBOX"], "headers": {"from": "Ada <a@mail.example>", "to": "B <b@mail.example>, c@mail.example", "cc": "", "date": "Tue, 14 Nov 2023 23:13:20 +0100"}}], "count": 1}, {"messages": [{"id": "m", "thread_id": "t", "subject": "s", "from": "Ada <a@mail.example>", "date": "Tue, 14 Nov 2023 23:13:20 +0100", "snippet": "n", "label_ids": ["INBOX"]}], "message_ids": ["m"], "message_count": 1}]
 ["GmailSearchEmailsNode", {"query": "in:spam"}, "google.gmail.search", {"folder": "anywhere", "query": "in:spam", "limit": 10}, {}, {}]
 ["GmailSearchEmailsNode", {"label_ids": "INBOX", "max_results": 900, "include_spam_trash": false}, "google.gmail.search", {"folder": "inbox", "limit": 500}, {}, {}]
-["GmailGetEmailNode", {"message_id": "m", "format": "full"}, "google.gmail.read", {"id": "m", "html": true}, {"from": "a", "to": ["b"], "text": "t", "html": "h", "attachments": [{"name": "a", "mediaType": "text/csv", "size": 1}]}, {"from_address": "a", "to_addresses": ["b"], "body_plain": "t", "body_html": "h", "has_attachments": true, "attachment_count": 1, "attachments": [{"filename": "a", "mime_type": "text/csv", "size": 1}]}]
-["DriveListFilesNode", {"folder_id": "f", "max_results": "1", "include_trashed": false}, "google.drive.list", {"folder": "f", "limit": 1}, {"entries": [{"id": "i", "name": "n", "mediaType": "t", "size": 1, "modified": "m", "url": "u"}], "count": 1, "more": true}, {"files": [{"id": "i", "name": "n", "mimeType": "t", "size": 1, "modifiedTime": "m", "webViewLink": "u", "trashed": false}], "file_count": 1, "has_more": true, "folder_id": "f"}]
+["GmailGetEmailNode", {"message_id": "m", "format": "full"}, "google.gmail.read", {"id": "m", "html": true}, {"headers": {"from": "Ada <a@mail.example>", "to": "B <b@mail.example>, c@mail.example", "cc": "", "date": "Tue, 14 Nov 2023 23:13:20 +0100"}, "threadId": "t", "text": "t", "html": "h", "attachments": [{"id": "i", "name": "a", "mediaType": "text/csv", "size": 1}]}, {"from_address": "Ada <a@mail.example>", "to_addresses": ["B <b@mail.example>", "c@mail.example"], "cc_addresses": [], "date": "Tue, 14 Nov 2023 23:13:20 +0100", "thread_id": "t", "body_plain": "t", "body_html": "h", "has_attachments": true, "attachment_count": 1, "attachments": [{"attachment_id": "i", "filename": "a", "mime_type": "text/csv", "size": 1}]}]
+["GmailListEmailsNode", {"label_ids": ["SENT"]}, "google.gmail.search", {"folder": "sent", "limit": 10}, {"messages": [{"id": "m", "threadId": "t", "subject": "s"}], "count": 1}, {"messages": [{"id": "m", "threadId": "t"}], "count": 1}]
+["GmailGetAttachmentNode", {"message_id": "m", "attachment_id": "i", "filename": "../a.pdf"}, "google.gmail.download", {"id": "m", "attachment": "i", "to": "a.pdf"}, {"path": "a.pdf", "size": 1}, {"save_path": "a.pdf", "size": 1, "saved": true}]
+["GmailGetLabelsNode", {}, "google.gmail.labels", {}, {"labels": [{"id": "INBOX"}], "count": 1}, {"labels": [{"id": "INBOX"}], "count": 1}]
+["GmailMarkAsReadNode", {"message_id": "m"}, "google.gmail.label", {"id": "m", "remove": ["UNREAD"]}, {"messages": [{"labels": ["INBOX"]}], "count": 1}, {"success": true}]
+["GmailMarkAsUnreadNode", {"message_id": "m"}, "google.gmail.label", {"id": "m", "add": ["UNREAD"]}, {"messages": [{"labels": ["INBOX"]}], "count": 1}, {}]
+["GmailArchiveEmailNode", {"message_id": "m"}, "google.gmail.label", {"id": "m", "remove": ["INBOX"]}, {"messages": [{"labels": ["INBOX"]}], "count": 1}, {}]
+["GmailStarEmailNode", {"message_id": "m"}, "google.gmail.label", {"id": "m", "add": ["STARRED"], "remove": []}, {"messages": [{"labels": ["INBOX"]}], "count": 1}, {}]
+["GmailStarEmailNode", {"message_id": "m", "star": false}, "google.gmail.label", {"id": "m", "add": [], "remove": ["STARRED"]}, {"messages": [{"labels": ["INBOX"]}], "count": 1}, {}]
+["GmailAddLabelNode", {"message_id": "m", "label_ids": "{{x}}"}, "google.gmail.label", {"id": "m", "add": ["a'b"]}, {"messages": [{"labels": ["INBOX"]}], "count": 1}, {"labels": ["INBOX"]}]
+["GmailRemoveLabelNode", {"message_id": "m", "label_ids": ["a"]}, "google.gmail.label", {"id": "m", "remove": ["a"]}, {"messages": [{"labels": ["INBOX"]}], "count": 1}, {}]
+["GmailModifyLabelsNode", {"message_id": "m", "add_labels": ["a"]}, "google.gmail.label", {"id": "m", "add": ["a"], "remove": []}, {"messages": [{"labels": ["INBOX"]}], "count": 1}, {}]
+["GmailBatchModifyNode", {"message_ids": ["m"], "remove_labels": ["a"]}, "google.gmail.label", {"id": ["m"], "add": [], "remove": ["a"]}, {"messages": [{"labels": ["INBOX"]}], "count": 1}, {"modified_count": 1}]
+["GmailMoveToTrashNode", {"message_id": "m"}, "google.gmail.delete", {"id": "m"}, {}, {}]
+["DriveListFilesNode", {"folder_id": "f", "max_results": "1", "include_trashed": false}, "google.drive.list", {"folder": "f", "limit": 1}, {"entries": [{"id": "i", "name": "n", "mediaType": "t", "size": 1, "created": "c", "modified": "m", "url": "u", "parents": ["f"], "starred": true, "trashed": false, "shared": false}], "count": 1, "more": true}, {"files": [{"id": "i", "name": "n", "mimeType": "t", "size": 1, "createdTime": "c", "modifiedTime": "m", "parents": ["f"], "webViewLink": "u", "webContentLink": null, "description": null, "starred": true, "trashed": false, "shared": false}], "file_count": 1, "has_more": true, "folder_id": "f"}]
+["DriveSearchFilesNode", {"query": "name contains '{{x}}'"}, "google.drive.search", {"query": "name contains 'a\\'b'", "sharedDrives": false, "limit": 100}, {"entries": [], "count": 0}, {"file_count": 0}]
+["DriveSearchFilesNode", {"query": "starred", "mime_type": "image/png"}, "google.drive.search", {"query": "(starred) and mimeType = 'image/png'", "sharedDrives": false, "limit": 100}, {"entries": [], "count": 0}, {"files": [], "file_count": 0}]
+["DriveGetFileNode", {"file_id": "i"}, "google.drive.info", {"file": "i"}, {"id": "i", "mediaType": "t", "created": "c"}, {"file_id": "i", "mime_type": "t", "size": 0, "created_time": "c", "description": ""}]
+["DriveCreateFolderNode", {"folder_name": "n", "parent_id": "f"}, "google.drive.makeFolder", {"name": "n", "folder": "f"}, {"id": "i", "name": "n"}, {"folder_id": "i", "folder_name": "n"}]
+["DriveCopyFileNode", {"file_id": "i", "new_name": "{{blank}}"}, "google.drive.copy", {"file": "i", "name": null, "omitIfNull": ["name"]}, {"id": "j"}, {"new_file_id": "j"}]
+["DriveMoveFileNode", {"file_id": "i", "folder_id": "f"}, "google.drive.move", {"file": "i", "folder": "f"}, {"parents": ["f"]}, {"new_parents": ["f"]}]
+["DriveRenameFileNode", {"file_id": "i", "new_name": "n"}, "google.drive.move", {"file": "i", "name": "n"}, {"name": "n"}, {"name": "n"}]
+["DriveDeleteFileNode", {"file_id": "i", "permanent": "false"}, "google.drive.delete", {"file": "i", "permanent": false}, {"id": "i"}, {"file_id": "i"}]
+["DriveShareFileNode", {"file_id": "i", "email": "a@mail.example", "send_notification": false}, "google.drive.share", {"file": "i", "type": "user", "role": "reader", "to": "a@mail.example", "notify": false}, {"id": "p"}, {"permission_id": "p"}]
+["DriveCreateShareLinkNode", {"file_id": "i", "link_role": "writer", "access_type": "anyoneWithLink"}, "google.drive.share", {"file": "i", "type": "anyone", "role": "writer"}, {"url": "u"}, {"share_link": "u"}]
+["DriveRemoveShareNode", {"file_id": "i", "permission_id": "p"}, "google.drive.unshare", {"file": "i", "permission": "p"}, {}, {}]
+["DriveGetPermissionsNode", {"file_id": "i"}, "google.drive.permissions", {"file": "i"}, {"permissions": [{"id": "p", "type": "user", "role": "reader", "address": "a", "name": "A", "deleted": false}], "count": 1}, {"permissions": [{"id": "p", "type": "user", "role": "reader", "emailAddress": "a", "domain": null, "displayName": "A", "expirationTime": null, "deleted": false}], "count": 1}]
 ["DriveDownloadFileNode", {"file_id": "i", "destination_path": "a.pdf"}, "google.drive.download", {"from": "i", "to": "a.pdf"}, {"path": "a.pdf"}, {"file_path": "a.pdf"}]
 ["DriveExportFileNode", {"file_id": "i", "destination_path": "v1.2/a.doc"}, "google.drive.download", {"from": "i", "to": "v1.2/a.pdf", "format": "pdf"}, {}, {}]
 ["DriveExportFileNode", {"file_id": "i", "destination_path": "v1.2/a", "export_format": "xlsx"}, "google.drive.download", {"from": "i", "to": "v1.2/a.xlsx", "format": "xlsx"}, {}, {}]
@@ -89,6 +121,130 @@ fn service_nodes_have_inputs_and_outputs() {
     }
 }
 
+/// A request as `sheets.jsonl` writes it.
+fn request_line(request: &HttpRequest) -> String {
+    let address = request.uri.public().strip_prefix("https://sheets.googleapis.com/v4/spreadsheets").expect("Sheets");
+    let query: Vec<_> = request.query.public().iter().map(|(name, value)| format!("{name}={value}")).collect();
+    let separator = match (address.contains('?'), query.is_empty() && !address.is_empty()) {
+        (true, _) => "&",
+        (false, true) => "",
+        (false, false) => "?",
+    };
+    format!("{} {address}{separator}{}", request.method, query.join("&"))
+}
+
+/// Each line has a type, a config, the requests with their bodies and replies, and the ports. The connectors' tests check
+/// those requests and replies against Google's discovery document.
+#[test]
+fn sheets_nodes_send_the_judged_requests() {
+    for line in include_str!("sheets.jsonl").lines() {
+        let (node_type, config, exchanges, ports): (String, Value, Vec<(String, Value, Value)>, Value) =
+            serde_json::from_str(line).expect("a case");
+        let names: Vec<&str> = ports.as_object().expect("ports").keys().map(String::as_str).collect();
+        let file = single(&node_type, &config, &names);
+        check_warnings(&node_type, &config, &names);
+        assert!(!driver::warnings(&file).concat().contains("IGNORED_SETTING"), "{node_type}");
+
+        let mut expected = exchanges.into_iter();
+        let run = driver::run_with(&file, &json!({"x": "a'b", "blank": ""}), &[], |effect| {
+            let Effect::Http(request) = effect else { return None };
+            let (address, body, reply) = expected.next().expect("another request");
+            assert_eq!((request_line(request), json!(request.body.public())), (address, body));
+            Some(Outcome::Ok(reply))
+        });
+        assert_eq!(expected.next(), None, "{node_type}: {:?}", run.result);
+        names.iter().for_each(|name| assert_eq!(run.output()[name], ports[name], "{node_type}"));
+    }
+}
+
+/// Runs one node whose calls all have this `result`. Returns its `ports` and its calls.
+fn served(node_type: &str, config: &Value, ports: &[&str], input: &Value, result: &Value) -> (Value, Vec<Value>) {
+    let mut calls = Vec::new();
+    let run = driver::run_with(&single(node_type, config, ports), input, &[], |effect| {
+        matches!(effect, Effect::Tool(_)).then(|| calls.push(described(effect)))?;
+        Some(Outcome::Ok(result.clone()))
+    });
+    (ports.iter().map(|port| run.output()[port].clone()).collect(), calls)
+}
+
+fn message() -> Value {
+    json!({
+        "id": "m", "messageId": "1@mail.example", "subject": "Invoice 7", "from": "a@mail.example", "replyTo": [],
+        "text": "Hello", "headers": {"from": "Ada <a@mail.example>"},
+    })
+}
+
+#[test]
+fn reply_goes_to_the_sender_in_the_same_thread() {
+    let config = json!({"message_id": "m", "thread_id": "t", "body": "Thanks"});
+    let (_, calls) = served("GmailReplyToEmailNode", &config, &[], &json!({}), &message());
+    let sent =
+        json!({"to": "a@mail.example", "subject": "Re: Invoice 7", "text": "Thanks", "inReplyTo": "1@mail.example"});
+    assert_eq!(calls, [json!(["google.gmail.read", {"id": "m"}]), json!(["google.gmail.send", sent])]);
+}
+
+#[test]
+fn gmail_trigger_marks_only_mail_that_passes_its_filters() {
+    let run = |config| served("GmailTriggerNode", &config, &["body_text"], &json!({"id": "m"}), &message());
+    let (ports, calls) = run(json!({"from_filter": "ADA", "subject_contains": "invoice"}));
+    assert_eq!(
+        (ports, &calls[1]),
+        (json!(["Hello"]), &json!(["google.gmail.label", {"id": "m", "remove": ["UNREAD"]}]))
+    );
+
+    for config in [json!({"from_filter": "bob"}), json!({"subject_contains": "order"})] {
+        let (ports, calls) = run(config);
+        assert_eq!((ports, calls.len()), (json!([null]), 1));
+    }
+}
+
+#[test]
+fn telegram_trigger_reads_and_filters_an_update() {
+    let message = json!({"message_id": 4, "chat": {"id": -5}, "from": {"id": 1}, "text": "/pay@bot INV 7"});
+    let update = json!({"update_id": 9, "message": message});
+    let names = ["chat_id", "command", "command_args", "message_type"];
+    let run = |config| served("TelegramTriggerNode", &config, &names, &update, &Value::Null).0;
+
+    for config in [json!({}), json!({"filter_chat_ids": "3, -5", "commands_only": true, "filter_commands": "/pay"})] {
+        assert_eq!(run(config), json!([-5, "pay", "INV 7", "text"]));
+    }
+    for config in
+        [json!({"filter_user_ids": 2}), json!({"filter_commands": "stop"}), json!({"allowed_updates": "poll"})]
+    {
+        assert_eq!(run(config), json!([null, null, null, null]));
+    }
+}
+
+#[test]
+fn file_that_reads_what_fleet_lacks_is_refused() {
+    let nodes = json!({"list": ["GmailListEmails"], "say": ["Log", {"message": "{{list.next_page_token}}"}]});
+    assert!(driver::refusal(&graph(nodes, "list say").to_string())[0].contains("change the node `say`"));
+
+    let nodes = json!({"get": ["GmailGetEmail", {"message_id": "m"}], "say": ["Log"]});
+    let file = graph(nodes, "get say, get.raw_message>say.message");
+    assert!(driver::refusal(&file.to_string())[0].contains("cannot give its `raw_message`"));
+
+    let nodes = json!({"add": ["SheetsAddSheet", {"spreadsheet_id": "s", "sheet_name": "a"}], "say": ["Log", {"message": "{{add.result}}"}]});
+    assert!(driver::refusal(&graph(nodes, "add say").to_string())[0].contains("cannot give its `result`"));
+}
+
+#[test]
+fn only_harmless_operations_are_repeatable() {
+    for (service, repeatable, others) in [
+        (
+            "google",
+            "drive.search drive.info drive.permissions drive.move drive.delete drive.unshare",
+            "drive.copy drive.makeFolder drive.share",
+        ),
+        ("google", "gmail.labels gmail.download gmail.label gmail.delete", "gmail.send"),
+        ("telegram", "edit updates", "delete sendPhoto sendLocation answer"),
+    ] {
+        let built_in = connector::built_in(service).expect("a connector");
+        let is_repeatable = |name| built_in.operation(name).expect("an operation").is_repeatable();
+        assert!(repeatable.split(' ').all(is_repeatable) && !others.split(' ').any(is_repeatable), "{repeatable}");
+    }
+}
+
 #[test]
 fn parameters_without_an_equivalent_are_refused() {
     check(&json!([
@@ -106,7 +262,13 @@ fn parameters_without_an_equivalent_are_refused() {
         ["LLMClassifyNode", {"multi_label": true}, "`multi_label` is not supported"],
         ["LLMExtractDataNode", {"schema": {"total": "number"}}, "must be a JSON Schema"],
         ["LLMCompletionNode", {"credential_name": "{{x}}"}, "must be a constant"],
-        ["SheetsDeleteRowNode", {}, "`call: http`"],
+        ["GmailForwardEmailNode", {}, "`call: http`"],
+        ["DriveTriggerNode", {}, "poll `google.drive.list`"],
+        ["DriveDownloadFileNode", {"file_id": "i", "destination_path": "v1.2/a"}, "has no extension"],
+        ["DriveShareFileNode", {"role": "owner"}, "does not transfer ownership"],
+        ["SheetsDeleteSheetNode", {"spreadsheet_id": "s", "sheet_id": "{{blank}}"}, "`sheet_id` is empty"],
+        ["SheetsDeleteColumnNode", {"spreadsheet_id": "s", "sheet_id": 0, "start_column": "{{blank}}"}, "`start_column` is empty"],
+        ["SheetsBatchUpdateNode", {"spreadsheet_id": "s", "updates": [{"range": "A1"}]}, "needs `range` and `values`"],
         ["AIAgentNode", {}, "`llm.agent`"],
     ]));
 }

@@ -25,7 +25,7 @@ const CASES: &str = r#"
 ["SelectFromDropdownNode", {@, "value": "2", "by_text": false}, "selectInControl", {"position": 2}, {}]
 ["SelectTabNode", {#, "tab_name": "A", "tab_index": "-1"}, "selectInControl", {"option": "A"}, {}]
 ["SelectTabNode", {#, "tab_index": 0}, "selectInControl", {"position": 0}, {}]
-["SelectTabNode", {#, "tab_name": "A", "tab_index": "{{unset}}"}, "selectInControl", {"option": "A", "position": null}, {}]
+["SelectTabNode", {#, "tab_name": "A", "tab_index": "{{unset}}"}, "selectInControl", {"option": "A"}, {}]
 ["CheckCheckboxNode", {@, "check": false}, "checkControl", {"checked": false}, {}]
 ["SelectRadioButtonNode", {@}, "checkControl", {"checked": true}, {}]
 "#;
@@ -98,9 +98,13 @@ fn element_is_absent_only_if_its_window_can_be_read() {
 }
 
 #[test]
-fn search_without_a_window_has_a_warning() {
-    let file = single("VerifyElementExistsNode", &json!({"selector": {"strategy": "name", "value": "OK"}}), &[]);
+fn search_without_a_window_warns_or_is_refused() {
+    let file = single("DesktopWaitForElementNode", &json!({"selector": {"strategy": "name", "value": "OK"}}), &[]);
     assert!(driver::warnings(&file)[0].contains("only the window that the job has used last"));
+    assert!(
+        driver::refusal(&file.replace("DesktopWaitForElement", "VerifyElementExists"))[0]
+            .contains("`window` is missing")
+    );
 }
 
 #[test]

@@ -48,9 +48,7 @@ fn file_without_a_browser_downloads_directly() {
 #[test]
 fn lost_browser_is_not_replaced_by_a_direct_request() {
     let folder = tempfile::tempdir().expect("a folder");
-    for (first, use_browser, warnings) in
-        [("LaunchBrowser", None, 0), ("LaunchBrowser", Some(false), 1), ("Merge", Some(true), 0)]
-    {
+    for (first, use_browser) in [("LaunchBrowser", None), ("LaunchBrowser", Some(false)), ("Merge", Some(true))] {
         let config = json!({"url": "https://shop.example/a", "save_path": folder.path(), "use_browser": use_browser});
         let size = json!(["SetVariable", {"variable_name": "size", "value": "{{get.size}}"}]);
         let nodes = json!({"first": [first], "get": ["DownloadFile", config], "size": size});
@@ -59,8 +57,6 @@ fn lost_browser_is_not_replaced_by_a_direct_request() {
         assert_eq!((run.output(), requests.len()), (json!({"size": 7}), 0));
         let (run, requests) = serve(&file, &failure("lost"));
         assert_eq!((run.error().as_str(), requests.len()), ("Tool failed: no", 0));
-        let named = driver::warnings(&file).into_iter().filter(|warning| warning.contains("`use_browser"));
-        assert_eq!(named.count(), warnings, "{file}");
     }
     assert_eq!(std::fs::read_dir(folder.path()).expect("a folder").count(), 0);
 }

@@ -154,6 +154,7 @@ impl<S: FnMut(&Effect) -> Option<Outcome>> Site<S> {
     fn next(&mut self, machine: &Machine) -> Event {
         let timed = machine.outstanding().into_iter().map(|command| match &command {
             Command::SetTimer { due_ms, .. } => (*due_ms, command),
+            Command::Start { effect, .. } if asks_for_zone(effect) => (self.now_ms, command),
             Command::Start { path, .. } | Command::AwaitChild { path, .. } => {
                 (*self.due.entry(path.clone()).or_insert(self.now_ms + EFFECT_MS), command)
             }
@@ -189,11 +190,17 @@ impl<S: FnMut(&Effect) -> Option<Outcome>> Site<S> {
     fn outcome(&mut self, effect: &Effect) -> Outcome {
         (self.script)(effect).unwrap_or_else(|| match effect {
             Effect::Log(_) => Outcome::Ok(Value::Null),
+            _ if asks_for_zone(effect) => Outcome::Ok(json!({"name": "UTC", "offsets": [[0, 0]]})),
             Effect::Process(request) => process(request),
             Effect::Tool(request) if request.server == "files" => file_tool(&request.tool, request.arguments.public()),
             other => panic!("the script has no outcome for {other:?}"),
         })
     }
+}
+
+/// The robot's zone is UTC unless the script has another. Its call takes no time.
+fn asks_for_zone(effect: &Effect) -> bool {
+    matches!(effect, Effect::Tool(request) if request.tool == "timeZone")
 }
 
 fn file_tool(tool: &str, arguments: &Value) -> Outcome {

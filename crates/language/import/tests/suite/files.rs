@@ -61,3 +61,17 @@ fn file_nodes_have_inputs_outputs_and_errors() {
     check(&serde_json::from_str(&cases).expect("cases"));
     assert_eq!(fs::read_to_string(folder.path().join("out/a.txt")).expect("a file"), "héllo");
 }
+
+#[test]
+fn csv_file_keeps_its_total_as_a_row() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("sales.csv");
+    fs::write(&path, "item,amount\na,10\nb,20\nTotal,30\n").expect("a file");
+    let rows = [["item", "amount"], ["a", "10"], ["b", "20"], ["Total", "30"]];
+    let records: Vec<_> = rows[1..].iter().map(|[item, amount]| json!({"item": item, "amount": amount})).collect();
+    check(&json!([
+        ["ReadCSV", {"file_path": path}, {"data": records, "row_count": 3}],
+        ["ReadCSV", {"file_path": path, "max_rows": 2}, {"data": records[..2], "row_count": 2}],
+        ["ReadCSV", {"file_path": path, "has_header": false}, {"data": rows}],
+    ]));
+}

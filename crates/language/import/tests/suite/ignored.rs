@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::casare::graph;
+use crate::casare::{check, graph};
 use crate::driver;
 
 #[track_caller]
@@ -20,7 +20,7 @@ const UNUSED: &str = r#"
 ["HttpRequest", {"url": "https://shop.example", "body": "a"}, "`body`"]
 ["SendEmail", {"smtp_server": "mail.example", "to": "a", "sender_name": "Ada"}, "`sender_name`"]
 ["SendEmail", {"smtp_server": "mail.example", "to": "a", "credential_name": "c", "password": "p"}, "`password`"]
-["ExecuteBatch", {"database": "a", "retry_count": 2, "stop_on_error": false}, "`retry_count`, `stop_on_error`"]
+["ExecuteBatch", {"database": "a", "retry_count": 2}, "`retry_count`"]
 ["ForLoopStart", {"mode": "range", "items": [1]}, "`items`"]
 ["ForLoopStart", {"items": [1], "paired_end_id": "gone"}, "`paired_end_id`"]
 ["Retry", {"max_attempts": 2, "max_retries": 5}, "`max_retries`"]
@@ -29,7 +29,6 @@ const UNUSED: &str = r#"
 ["ListSuper", {"action": "Append", "insert_index": 2}, "`insert_index`"]
 ["MathOperation", {"operation": "abs", "b": 2, "output_var": 7}, "`b`, `output_var`"]
 ["Transform", {"transform_type": "trim", "param": "x"}, "`param`"]
-["ExcelOpen", {"file_path": "a.xlsx", "read_only": "@{1 > 2}"}, "`read_only`"]
 ["Merge", {"_disabled": "yes", "_cache_enabled": true}, "`_disabled`, `_cache_enabled`"]
 "#;
 
@@ -40,6 +39,18 @@ fn settings_without_effect_are_named() {
         let expected = format!("IGNORED_SETTING: node `a`: Fleet ignores {names}");
         expect(&graph(json!({"a": [node_type, config]}), ""), &[&expected]);
     }
+}
+
+#[test]
+fn settings_that_decide_a_result_refuse_the_file() {
+    check(&json!([
+        ["HttpRequest", {"url": "https://shop.example", "proxy": "http://proxy.example"}, "set `robot.proxy`"],
+        ["HttpDownloadFile", {"url": "https://shop.example", "verify_ssl": false}, "`verify_ssl` must be true"],
+        ["ExecuteBatch", {"database": "a", "stop_on_error": false}, "only the default of `stop_on_error`"],
+        ["ClickElement", {"selector": "a", "trial": true}, "only the default of `trial`"],
+        ["OCRExtractText", {"engine": "winocr"}, "`engine` must be auto or tesseract"],
+        ["LaunchApplication", {"application_path": "a"}, "despite `keep_open`"],
+    ]));
 }
 
 #[test]

@@ -23,7 +23,7 @@ fn basic_cases() -> Value {
         ["LogNode", {"message": "a", "data": [1], "level": "WARN"}, {"success": true}],
         ["LogNode", {"level": "loud"}, "`level` must be"],
         ["LogErrorNode", {"error_message": "m", "context": {"a": 1}}, {"log_entry":
-            {"timestamp": "2023-11-14T22:13:20Z", "error_type": "Error", "error_message": "m", "context": {"a": 1}}}],
+            {"timestamp": "2023-11-14T22:13:20.010000", "error_type": "Error", "error_message": "m", "context": {"a": 1}}}],
         ["LogErrorNode", {"context": "x"}, "is not a dictionary"],
         ["WaitNode", {"duration": 0.25}, {"success": true}],
         ["WaitNode", {"duration": -1}, "must not be negative"],

@@ -26,12 +26,16 @@ fn remove_new_settings(document: &mut Value) {
 #[test]
 fn unchanged_file_converts_to_the_text_of_the_release() {
     let cases = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/suite/released.jsonl"));
+    let mut changed = Vec::new();
     for line in cases.expect("the cases").lines() {
         let (nodes, edges, expected): (Value, String, u32) = serde_json::from_str(line).expect("a case");
         let converted = fleet_import::convert(graph(nodes, &edges).to_string().as_bytes()).expect("a known format");
         let mut converted = converted.expect("a valid file");
         remove_new_settings(&mut converted.workflow["document"]);
         let yaml = converted.yaml().replace(" | raw", "");
-        assert_eq!(checksum(&yaml), expected, "{line}\n{yaml}");
+        if checksum(&yaml) != expected {
+            changed.push(format!("{line} now has {}", checksum(&yaml)));
+        }
     }
+    assert!(changed.is_empty(), "\n{}", changed.join("\n"));
 }

@@ -16,19 +16,22 @@ const CASES: &str = r##"
 ["GoBackNode", {}, "browser.back", {}, {}, {}]
 ["GoForwardNode", {}, "browser.forward", {}, {}, {}]
 ["RefreshPageNode", {}, "browser.reload", {}, {}, {}]
-["ClickElementNode", {"selector": "#a", "click_count": "2"}, "browser.click", {"selector": "#a", "count": 2}, {}, {}]
-["TypeTextNode", {"selector": "#a", "text": "{{x}}", "press_enter_after": true}, "browser.type", {"selector": "#a", "value": "a'b", "press": "Enter"}, {}, {}]
-["SelectDropdownNode", {"selector": "#a", "value": "1", "select_by": "index"}, "browser.select", {"selector": "#a", "position": 1}, {}, {}]
+["ClickElementNode", {"selector": "#a", "click_count": "2"}, "browser.click", {"selector": "#a", "index": 0, "count": 2}, {}, {}]
+["ClickElementNode", {"selector": "tr:has-text('No. 1') >> text=Pay  (now) >> text='A'"}, "browser.click", {"selector": "tr:has-text(/No\\. 1/i) >>text=/Pay \\(now\\)/i>> text='A'", "index": 0}, {}, {}]
+["ClickElementNode", {"selector": "text={{x}}"}, "browser.click", {"selector": "text=/a\\'b/i", "index": 0}, {}, {}]
+["ClickElementNode", {"selector": "text=/^a/"}, "browser.click", {"selector": "text=/^a/", "index": 0}, {}, {}]
+["TypeTextNode", {"selector": "#a", "text": "{{x}}", "press_enter_after": true}, "browser.type", {"selector": "#a", "index": 0, "value": "a'b", "press": "Enter"}, {}, {}]
+["SelectDropdownNode", {"selector": "#a", "value": "1", "select_by": "index"}, "browser.select", {"selector": "#a", "index": 0, "position": 1}, {}, {}]
 ["PressKeyNode", {"key": "Escape"}, "browser.press", {"key": "Escape"}, {}, {}]
-["ExtractTextNode", {"selector": "h1"}, "browser.read", {"selector": "h1"}, {"value": "Hi"}, {"text": "Hi"}]
-["GetAttributeNode", {"selector": "a", "attribute": "href"}, "browser.read", {"selector": "a", "attribute": "href"}, {"value": "/b"}, {"value": "/b"}]
-["GetAllImagesNode", {}, "browser.evaluate", {"script": "[...new Set([...document.images].map(image => image.src))]"}, {"value": ["a"]}, {"images": ["a"], "count": 1}]
+["ExtractTextNode", {"selector": "h1"}, "browser.read", {"selector": "h1", "index": 0}, {"value": "Hi"}, {"text": "Hi"}]
+["GetAttributeNode", {"selector": "a", "attribute": "href"}, "browser.read", {"selector": "a", "index": 0, "attribute": "href"}, {"value": "/b"}, {"value": "/b"}]
+["GetAllImagesNode", {"include_backgrounds": false}, "browser.evaluate", {"script": "[...new Set([...document.images].map(image => image.src))]"}, {"value": ["a"]}, {"images": ["a"], "count": 1}]
 ["GetCurrentUrlNode", {}, "browser.evaluate", {"script": "location.href"}, {"value": "https://a/"}, {"url": "https://a/"}]
 ["GetPageSourceNode", {}, "browser.evaluate", {"script": "document.documentElement.outerHTML"}, {"value": "<p>"}, {"source": "<p>"}]
 ["BrowserEvaluateNode", {"expression": "document.title"}, "browser.evaluate", {"script": "document.title"}, {"value": "A"}, {"result": "A"}]
 ["ScreenshotNode", {"file_path": "a.png", "full_page": true}, "browser.screenshot", {"path": "a.png", "fullPage": true}, {"path": "a.png"}, {"path": "a.png"}]
-["TableScraperNode", {"max_rows": 0}, "browser.table", {"selector": "table"}, {"rows": [{"a": 1}], "count": 1}, {"data": [{"a": 1}], "row_count": 1}]
-["WaitForElementNode", {"selector": "#a", "state": "hidden"}, "browser.wait", {"selector": "#a", "state": "hidden"}, {"found": true}, {"found": true}]
+["TableScraperNode", {"max_rows": 0}, "browser.table", {"selector": "table", "index": 0, "maxPages": 1, "waitForRequests": false, "doubtfulRows": "keep"}, {"rows": [{"a": 1}], "count": 1}, {"data": [{"a": 1}], "row_count": 1}]
+["WaitForElementNode", {"selector": "#a", "state": "hidden"}, "browser.wait", {"selector": "#a", "index": 0, "state": "hidden"}, {"found": true}, {"found": true}]
 ["WaitForNavigationNode", {}, "browser.wait", {}, {}, {}]
 ["DownloadFileNode", {"url": "/a", "save_path": "in/", "use_browser": true}, "browser.download", {"url": "/a", "path": "in/"}, {"path": "in/a"}, {"path": "in/a"}]
 ["BrowserEvaluateNode", {"script": "`${argument}`", "arg": "{{x}}"}, "browser.evaluate", {"script": "`${argument}`", "argument": "a'b"}, {"value": 1}, {"result": 1}]
@@ -42,11 +45,12 @@ const CASES: &str = r##"
 ["ExcelGetRangeNode", {"workbook": "a.xlsx", "sheet": 2, "range": "A1:B1"}, "sheet.read", {"path": "a.xlsx", "sheet": "Two", "range": "A1:B1", "header": false}, {"sheets": ["One", "Two"], "rows": [[1, 2]], "rowNumbers": [1]}, {"data": [[1, 2]], "rows": 1, "columns": 2}]
 ["ExcelGetRangeNode", {"workbook": "a.xlsx", "range": "$A$2:B"}, "sheet.read", {"path": "a.xlsx", "range": "$A$2:B", "header": false}, {"rows": [[1, 2], [3, 4]], "rowNumbers": [3, 5]}, {"data": [[null, null], [1, 2], [null, null], [3, 4]], "rows": 4, "columns": 2}]
 ["ExcelGetRangeNode", {"workbook": "a.xlsx", "range": "A:A"}, "sheet.read", {"path": "a.xlsx", "range": "A:A", "header": false}, {"rows": [], "rowNumbers": []}, {"data": [], "rows": 0, "columns": 0}]
-["ExcelWriteCellNode", {"workbook": "a.xlsx", "sheet": "S", "cell": "A1", "value": "=B1"}, "sheet.write", {"path": "a.xlsx", "sheet": "S", "cells": {"A1": {"formula": "=B1"}}}, {}, {}]
+["ExcelWriteCellNode", {"workbook": "a.xlsx", "sheet": "S", "cell": "A1", "value": "=B1"}, "sheet.write", {"path": "a.xlsx", "sheet": "S", "cells": {"A1": {"formula": "=B1"}}, "formulas": ["A1"]}, {}, {}]
 ["ReadPDFTextNode", {"file_path": "a.pdf", "start_page": 2, "page_separator": "|"}, "pdf.text", {"path": "a.pdf", "pages": "2-"}, {"pages": [{"text": "a"}, {"text": "b"}]}, {"text": "a|b"}]
 ["GetPDFInfoNode", {"file_path": "a.pdf"}, "pdf.info", {"path": "a.pdf"}, {"pageCount": 2, "title": "T"}, {"page_count": 2, "title": "T", "author": ""}]
 ["MergePDFsNode", {"input_files": ["a", "b"], "output_path": "c"}, "pdf.merge", {"from": ["a", "b"], "to": "c"}, {"path": "c"}, {"output_path": "c"}]
-["SplitPDFNode", {"input_file": "a", "output_dir": "d"}, "pdf.split", {"path": "a", "to": "d"}, {"files": ["d/1"]}, {"output_files": ["d/1"]}]
+["SplitPDFNode", {"input_file": "a", "output_dir": "d"}, "pdf.pages", {"path": "a", "pages": "2", "to": "d/page_2.pdf"}, {"pageCount": 2}, {"output_files": ["d/page_1.pdf", "d/page_2.pdf"], "page_count": 2}]
+["SplitPDFNode", {"input_file": "a", "output_dir": "d", "filename_pattern": "{n}-b.pdf"}, "pdf.pages", {"path": "a", "pages": "1", "to": "d/1-b.pdf"}, {"pageCount": 1}, {}]
 ["ExtractPDFPagesNode", {"input_file": "a", "pages": [1, 3], "output_path": "b"}, "pdf.pages", {"path": "a", "pages": [1, 3], "to": "b"}, {"pageCount": 2}, {"page_count": 2}]
 ["SendEmailNode", {"smtp_server": "mail.example", "to_email": "b", "body": "{{x}}", "is_html": true, "attachments": "a.pdf"}, "email.send", {"server": "smtp://mail.example:587", "to": "b", "subject": "", "html": "a'b", "attachments": ["a.pdf"]}, {"messageId": "1"}, {"message_id": "1"}]
 ["ReadEmailsNode", {@, "search_criteria": "UNSEEN FROM \"a b\" SINCE 02-Jan-2025"}, "email.read", {@, "limit": 10, "html": true, "oldestFirst": false, "unread": true, "from": "a b", "since": "2025-01-02"}, {"messages": [{"uid": 4, "messageId": "m", "subject": "s", "from": "f", "date": null, "to": ["a", "b"], "cc": [], "text": "t", "attachments": []}]}, {"emails": [{"uid": "4", "message_id": "m", "subject": "s", "from": "f", "date": null, "to": "a, b", "cc": "", "body_text": "t", "body_html": "", "has_attachments": false, "attachments": []}]}]
@@ -124,6 +128,20 @@ fn browser_nodes_store_results_in_their_variables() {
     let file = graph(nodes, "table script say").to_string();
     let (run, _) = serve(&file, &Outcome::Ok(json!({"rows": [1], "value": "UTC"})));
     assert_eq!((run.log(), driver::warnings(&file)), (vec!["info: [1] UTC"], Vec::new()));
+}
+
+#[test]
+fn scraped_table_keeps_its_totals_in_their_places() {
+    let total = |row, sum| json!({"row": row, "kind": "total", "cells": ["Total", sum]});
+    let result = json!({
+        "columns": ["item", "amount"],
+        "rows": [{"item": "a", "amount": "1"}, {"item": "b", "amount": "2"}],
+        "setAside": [{"row": 1, "kind": "title", "cells": ["Sales"]}, total(4, "1"), total(6, "2")],
+    });
+    let (run, _) = serve(&single("TableScraper", &json!({}), &["data", "row_count"]), &Outcome::Ok(result));
+    let items: Vec<Value> =
+        run.output()["data"].as_array().expect("rows").iter().map(|row| row["item"].clone()).collect();
+    assert_eq!((json!(items), &run.output()["row_count"]), (json!(["a", "Total", "b", "Total"]), &json!(4)));
 }
 
 #[test]

@@ -25,9 +25,9 @@ fn process(node: &Value) -> (String, String, Vec<String>, Vec<(String, String)>)
 fn only_a_node_for_windows_gives_the_platform() {
     for (node, expected) in [
         (json!(["ListServices"]), json!("windows")),
-        (json!(["LaunchApplication", {"application_path": "Notepad.EXE"}]), json!("windows")),
-        (json!(["LaunchApplication", {"application_path": "{{folder}}\\a.exe"}]), Value::Null),
-        (json!(["LaunchApplication", {"application_path": "xterm"}]), Value::Null),
+        (json!(["LaunchApplication", {"application_path": "Notepad.EXE", "keep_open": false}]), json!("windows")),
+        (json!(["LaunchApplication", {"application_path": "{{folder}}\\a.exe", "keep_open": false}]), Value::Null),
+        (json!(["LaunchApplication", {"application_path": "xterm", "keep_open": false}]), Value::Null),
         (json!(["ListServices", {"_disabled": true}]), Value::Null),
     ] {
         let file = graph(json!({"a": node}), "").to_string();

@@ -64,51 +64,54 @@ fn discarded_changes_are_read_but_leave_the_workbook() {
     }
 }
 
+fn refusal(nodes: &Value, edges: &str) -> String {
+    driver::refusal(&graph(nodes.clone(), edges).to_string()).join("\n")
+}
+
 #[test]
-fn workbook_that_a_node_may_save_gets_every_write() {
-    for condition in ["True", "False"] {
+fn only_a_node_that_saves_changes_the_workbook() {
+    for (condition, text) in [("True", "new"), ("False", "old")] {
         let mut nodes = nodes(false, true);
         nodes["if"] = json!(["If", {"expression": condition}]);
         nodes["undo"] = json!(["ExcelClose", {"save": false}]);
         let edges = "open write read if.true close say, if.false undo say";
         let (run, found, others) = run(&nodes, edges);
-        assert_eq!((run.log(), found.as_str(), others), (vec!["info: new"], "new", 0), "{run:?}");
-        assert!(warnings(&nodes, edges).contains("`undo`: `save: false` undoes nothing"));
+        assert_eq!((run.log(), found.as_str(), others), (vec!["info: new"], text, 0), "{run:?}");
+        assert_eq!(warnings(&nodes, edges), "");
     }
 }
 
 #[test]
-fn write_by_path_is_kept_and_both_settings_are_named() {
-    let names = [
-        ("workbook", "{{path}}"),
-        ("file_path", "{{path}}"),
-        ("workbook", "@{replace(path, 'book.xlsx', './book.xlsx')}"),
-        ("workbook", "{{open.workbook}}{{nothing}}"),
-    ];
-    for (name, value) in names {
-        for (saves, other) in [(true, "ExcelOpen"), (true, "Merge"), (false, "ExcelOpen"), (false, "Merge")] {
-            let mut nodes = nodes(!saves, saves);
+fn draft_does_not_replace_a_workbook_that_has_changed() {
+    let mut nodes = nodes(false, true);
+    nodes["other"] = json!(["WriteFile", {"file_path": "{{path}}", "content": "theirs"}]);
+    nodes["if"] = json!(["If", {"expression": "True"}]);
+    nodes["undo"] = json!(["ExcelClose", {"save": false}]);
+    let (run, found, others) = run(&nodes, "open write read other if.true close say, if.false undo say");
+    assert_eq!((found.as_str(), others), ("theirs", 1), "{run:?}");
+    assert!(format!("{:?}", run.result).contains("has changed since it was opened"), "{run:?}");
+}
+
+#[test]
+fn write_by_path_that_may_be_discarded_is_refused() {
+    for (name, value) in
+        [("workbook", "{{path}}"), ("file_path", "{{path}}"), ("workbook", "{{open.workbook}}{{nothing}}")]
+    {
+        for (is_read_only, saves, problem) in [(true, true, "`open`: writes"), (false, false, "`close`: writes")] {
+            let mut nodes = nodes(is_read_only, saves);
             nodes["write"][1][name] = value.into();
-            nodes["other"] = json!([other, {"file_path": "other.xlsx"}]);
-            nodes["undo"] = json!(["ExcelClose", {"save": false, "workbook": "{{open.workbook}}"}]);
-            let edges =
-                format!("other {CHAIN}, write.error undo, open.workbook>read.workbook, open.workbook>close.workbook");
-            let (run, found, others) = run(&nodes, &edges);
-            assert_eq!((run.log(), found.as_str(), others), (vec!["info: new"], "new", 0), "{nodes}: {run:?}");
-            let warnings = warnings(&nodes, &edges);
-            assert!(warnings.contains("`undo`: `save: false` undoes nothing"), "{nodes}: {warnings}");
-            assert_eq!(warnings.contains("ignores `read_only`"), !saves, "{nodes}: {warnings}");
+            assert!(refusal(&nodes, CHAIN).contains(problem), "{nodes}");
         }
     }
 }
 
 #[test]
-fn write_without_a_name_is_kept_among_several_workbooks() {
-    let mut nodes = nodes(true, false);
-    nodes["other"] = json!(["ExcelOpen", {"file_path": "{{path}}", "read_only": true}]);
-    let edges = format!("other {CHAIN}, open.workbook>close.workbook");
-    assert_eq!(run(&nodes, &edges).1, "new");
-    assert!(warnings(&nodes, &edges).contains("`open`: Fleet ignores `read_only`"));
+fn unnamed_workbook_among_several_is_refused() {
+    let mut nodes = nodes(false, false);
+    nodes["other"] = json!(["ExcelOpen", {"file_path": "b.xlsx"}]);
+    for link in ["open.workbook>close.workbook", "open.workbook>write.workbook"] {
+        assert!(refusal(&nodes, &format!("other {CHAIN}, {link}")).contains("despite `save: false`"));
+    }
 }
 
 #[test]
@@ -124,25 +127,17 @@ fn discarded_draft_spares_the_writes_of_another_handle() {
 }
 
 #[test]
-fn missing_workbook_is_created_on_request() {
-    for saves in [true, false] {
-        let mut nodes = nodes(false, saves);
-        nodes["open"][1] = json!({"file_path": "{{path}}.new", "create_if_missing": true});
-        nodes["undo"] = json!(["ExcelClose", {"save": false}]);
-        let edges = format!("{CHAIN}, write.error undo");
-        let (run, _, others) = run(&nodes, &edges);
-        assert_eq!((run.log(), others), (vec!["info: new"], 1), "{run:?}");
-        assert!(warnings(&nodes, &edges).contains("`undo`: `save: false` undoes nothing"));
+fn missing_workbook_is_created_only_on_request() {
+    for creates in [true, false] {
+        let mut nodes = nodes(false, true);
+        nodes["open"][1] = json!({"file_path": "{{path}}.new", "create_if_missing": creates});
+        let (run, _, others) = run(&nodes, CHAIN);
+        assert_eq!((run.result.is_ok(), others), (creates, usize::from(creates)), "{run:?}");
     }
-}
 
-#[test]
-fn open_warns_that_a_write_creates_the_workbook() {
-    let mut nodes = nodes(false, true);
-    nodes["open"][1]["create_if_missing"] = false.into();
-    assert!(warnings(&nodes, CHAIN).contains("`open`: the first write creates a missing workbook"));
-    nodes["write"] = json!(["Merge"]);
-    assert_eq!(warnings(&nodes, CHAIN), "");
+    let mut nodes = nodes(false, false);
+    nodes["open"][1]["create_if_missing"] = true.into();
+    assert!(refusal(&nodes, CHAIN).contains("remove `create_if_missing`"));
 }
 
 #[test]
@@ -172,17 +167,14 @@ fn workbook_without_writes_is_not_copied() {
 }
 
 #[test]
-fn close_nodes_warn_if_they_cannot_do_as_told() {
-    assert_eq!(warnings(&nodes(true, false), CHAIN), "");
-    assert!(warnings(&nodes(true, true), CHAIN).contains("`close`: it saves nothing, because `open` has `read_only"));
-    let mut two = nodes(false, false);
-    two["other"] = json!(["ExcelOpen", {"file_path": "b.xlsx"}]);
-    let edges = format!("other {CHAIN}, open.workbook>write.workbook");
-    assert!(warnings(&two, &edges).contains("`save: false` undoes nothing"));
+fn subflow_that_gets_only_values_needs_no_draft() {
+    let mut nodes = nodes(true, false);
+    nodes["write"] = json!(["Subflow", {"subflow_id": "book", "value": "{{read.value}}"}]);
+    assert!(!warnings(&nodes, "open read write close say").contains("`close`"));
 }
 
 #[test]
-fn workbook_that_another_file_may_get_has_warnings() {
+fn workbook_that_another_file_may_get_is_refused() {
     for (sharer, link) in [
         (json!(["Subflow", {"subflow_id": "fill", "book": "{{open.workbook}}"}]), ""),
         (json!(["ExecuteWorkflow", {"subflow_id": "fill", "book": "{{book}}"}]), ""),
@@ -192,7 +184,7 @@ fn workbook_that_another_file_may_get_has_warnings() {
         let mut nodes = nodes(true, false);
         nodes["keep"] = json!(["SetVariable", {"variable_name": "book", "value": "{{open.workbook}}"}]);
         (nodes["write"], nodes["via"]) = (sharer, json!(["Reroute"]));
-        let warnings = warnings(&nodes, &format!("open keep write read close say{link}"));
-        assert!(warnings.contains("ignores `read_only`") && warnings.contains("undoes nothing"), "{nodes} {warnings}");
+        let problems = refusal(&nodes, &format!("open keep write read close say{link}"));
+        assert!(problems.contains("despite `read_only`") && problems.contains("despite `save: false`"), "{nodes}");
     }
 }

@@ -7,7 +7,34 @@ use serde_json::Value;
 use super::{Channel, Parameter, Protocol};
 use crate::expr::uri::encode;
 use crate::machine::secret::MARKS;
+use crate::openapi::AddressTooLong;
 use crate::openapi::fill::fill;
+
+/// Why a message has no address.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum AddressError {
+    /// Nothing gives this parameter a value.
+    #[error("`{{{0}}}` in its address has no value: neither a default nor a place in the message")]
+    NoValue(String),
+    /// A value would select another address, or several.
+    #[error("`{value}` cannot stand for `{{{name}}}` in its address")]
+    OtherAddress {
+        /// The name of the parameter.
+        name: String,
+        /// Its value in the message.
+        value: String,
+    },
+    /// The address is above its limit.
+    #[error(transparent)]
+    TooLong(#[from] AddressTooLong),
+}
+
+/// The message, for callers that only show it.
+impl From<AddressError> for String {
+    fn from(error: AddressError) -> Self {
+        error.to_string()
+    }
+}
 
 impl Channel {
     /// The destination of a message with this payload and these headers, or without a message, the source of messages.
@@ -15,7 +42,7 @@ impl Channel {
     ///
     /// # Errors
     /// If a parameter has no value, or a value that would select another address.
-    pub fn address(&self, message: Option<(&Value, &[(String, String)])>) -> Result<String, String> {
+    pub fn address(&self, message: Option<(&Value, &[(String, String)])>) -> Result<String, AddressError> {
         let mut values = BTreeMap::new();
         for parameter in &self.parameters {
             values.insert(parameter.name.as_str(), self.value(parameter, message)?);
@@ -30,17 +57,21 @@ impl Channel {
         }
     }
 
-    fn value(&self, parameter: &Parameter, message: Option<(&Value, &[(String, String)])>) -> Result<String, String> {
+    fn value(
+        &self,
+        parameter: &Parameter,
+        message: Option<(&Value, &[(String, String)])>,
+    ) -> Result<String, AddressError> {
         let name = &parameter.name;
         let found = message.and_then(|message| within(message, parameter.location.as_deref()?));
         if let Some(found) = found {
-            return self.plain(&found).ok_or_else(|| format!("`{found}` cannot stand for `{{{name}}}` in its address"));
+            return self.plain(&found).ok_or_else(|| AddressError::OtherAddress { name: name.clone(), value: found });
         }
         match (&parameter.default, self.protocol) {
             (Some(default), _) => Ok(default.clone()),
             (None, Protocol::Mqtt) if message.is_none() => Ok("+".to_owned()),
             (None, Protocol::Nats | Protocol::JetStream) if message.is_none() => Ok("*".to_owned()),
-            _ => Err(format!("`{{{name}}}` in its address has no value: neither a default nor a place in the message")),
+            _ => Err(AddressError::NoValue(name.clone())),
         }
     }
 

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::ConnectorError;
 use crate::dsl::feature::Feature;
 use crate::expr::uri::UriTemplate;
-use crate::expr::{Names, Scope, Template, Val, begin_event};
+use crate::expr::{EvaluationError, ExpressionError, Names, Scope, Template, Val, begin_event};
 use crate::machine::event::ErrorObject;
 use crate::machine::fault;
 use crate::source::{Content, Node};
@@ -25,7 +25,7 @@ const NAMES: Names<'static> = Names {
 pub(super) struct Expression {
     source: Value,
     #[serde(skip)]
-    compiled: OnceLock<Result<Template, String>>,
+    compiled: OnceLock<Result<Template, ExpressionError>>,
 }
 
 impl Expression {
@@ -82,18 +82,18 @@ impl Data {
     }
 
     pub(super) fn address(&self, template: &str) -> Result<String, ErrorObject> {
-        self.with_scope(|scope| {
-            UriTemplate::compile(template, NAMES)?.expand(&self.arguments, scope, NAMES.interpreter)
-        })
+        let template = UriTemplate::compile(template, NAMES).map_err(fault::expression)?;
+        self.with_scope(|scope| template.expand(&self.arguments, scope, NAMES.interpreter))
     }
 
     fn noting_null(&self, expression: &Expression) -> Result<(Val, bool), ErrorObject> {
         let compile = || Template::compile(&expression.source, NAMES, Template::compile_text);
-        let template = expression.compiled.get_or_init(compile).as_ref().map_err(fault::expression)?;
+        let compiled = expression.compiled.get_or_init(compile).as_ref();
+        let template = compiled.map_err(|error| fault::expression(error.to_string()))?;
         self.with_scope(|scope| template.evaluate_noting_null(&self.arguments, scope))
     }
 
-    fn with_scope<T>(&self, evaluate: impl FnOnce(&Scope<'_>) -> Result<T, String>) -> Result<T, ErrorObject> {
+    fn with_scope<T>(&self, evaluate: impl FnOnce(&Scope<'_>) -> Result<T, EvaluationError>) -> Result<T, ErrorObject> {
         let variable = |name: &str| match name {
             "steps" => self.steps.clone(),
             "connection" => self.connection.clone(),
@@ -103,7 +103,8 @@ impl Data {
         };
         let secret = |_: &[String]| Err("a connector has no secrets".to_owned());
         begin_event();
-        evaluate(&Scope { variable: &variable, secret: &secret, now_ms: self.now_ms }).map_err(fault::expression)
+        evaluate(&Scope { variable: &variable, secret: &secret, now_ms: self.now_ms, has_rounded: false })
+            .map_err(fault::expression)
     }
 }
 
@@ -111,7 +112,7 @@ impl Data {
 pub(super) fn check(node: &Node) -> Result<(), ConnectorError> {
     match &node.content {
         Content::Text(text) => {
-            Template::compile_text(text, NAMES).map(drop).map_err(|why| ConnectorError::at(node, why))
+            Template::compile_text(text, NAMES).map(drop).map_err(|why| ConnectorError::at(node, why.to_string()))
         }
         Content::Array(items) => items.iter().try_for_each(check),
         Content::Object(members) => members.iter().try_for_each(|member| check(&member.value)),

@@ -266,10 +266,9 @@ impl OAuth2Properties {
     ///
     /// # Errors
     /// The problem, without any part of the secret.
-    pub(crate) fn of(settings: &str, with_endpoints: bool) -> Result<Self, String> {
+    pub(crate) fn of(settings: &str, with_endpoints: bool) -> Result<Self, SettingsError> {
         // The parser's message may contain a part of the secret.
-        let unreadable =
-            |error: source::SyntaxError| format!("line {} of its settings cannot be read", error.position.line);
+        let unreadable = |error: source::SyntaxError| SettingsError::Unreadable(error.position.line);
         let tree = source::parse(settings.as_bytes()).map_err(unreadable)?;
         let mut reader = Reader::new();
         let read = read_oauth2(&Place::root(&tree.root), with_endpoints, &mut reader);
@@ -277,11 +276,8 @@ impl OAuth2Properties {
         problems.append(&mut reader.unsupported);
         match (problems.first(), read) {
             (None, Some(OAuth2Policy::Inline(properties))) => Ok(*properties),
-            (Some(problem), _) => Err(format!(
-                "its settings cannot be used as they are: see `/{}`",
-                problem.pointer.trim_start_matches('/')
-            )),
-            _ => Err("its settings name another secret".to_owned()),
+            (Some(problem), _) => Err(SettingsError::Invalid(problem.pointer.trim_start_matches('/').to_owned())),
+            _ => Err(SettingsError::OtherSecret),
         }
     }
 
@@ -354,11 +350,32 @@ fn read_endpoints(place: &Place<'_>, reader: &mut Reader) -> Option<OAuth2Endpoi
 /// Reads a path or URI, or a template of one.
 fn path(place: &Place<'_>, reader: &mut Reader) -> Option<String> {
     let text = text(place, reader)?;
-    match check_template(&text).and_then(|()| UriTemplate::compile(&text, &[]).map(drop)) {
+    match check_template(&text).and_then(|()| UriTemplate::compile(&text, &[]).map(drop).map_err(String::from)) {
         Ok(()) => Some(text),
         Err(why) => {
             reader.problem(place, format!("`{text}` is not a path: {why}"));
             None
         }
+    }
+}
+
+/// Why the OAuth settings in a secret cannot be used. No message has a part of the secret.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SettingsError {
+    /// They are neither JSON nor YAML at this line.
+    #[error("line {0} of its settings cannot be read")]
+    Unreadable(u32),
+    /// The member at this path is wrong or missing.
+    #[error("its settings cannot be used as they are: see `/{0}`")]
+    Invalid(String),
+    /// They refer to further settings.
+    #[error("its settings name another secret")]
+    OtherSecret,
+}
+
+/// The message, for callers that only show it.
+impl From<SettingsError> for String {
+    fn from(error: SettingsError) -> Self {
+        error.to_string()
     }
 }

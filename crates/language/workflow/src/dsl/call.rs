@@ -11,6 +11,7 @@ pub mod function;
 pub mod graph;
 pub mod grpc;
 pub mod http;
+pub mod list;
 pub mod log;
 pub mod mcp;
 pub mod openapi;
@@ -25,6 +26,7 @@ use self::code::CodeCall;
 use self::function::FunctionCall;
 use self::grpc::GrpcCall;
 use self::http::HttpCall;
+use self::list::ListCall;
 use self::log::LogCall;
 use self::mcp::McpCall;
 use self::openapi::OpenApiCall;
@@ -36,6 +38,7 @@ use super::fields::Fields;
 use super::reader::Reader;
 use super::task::TaskList;
 use super::value::{object, text};
+use crate::lists::ListFunction;
 
 /// A call.
 #[derive(Clone, Debug, PartialEq)]
@@ -54,6 +57,8 @@ pub enum Call {
     Mcp(Box<McpCall>),
     /// `call: approval`.
     Approval(Box<ApprovalCall>),
+    /// `call: list.NAME`.
+    List(ListCall),
     /// `call: log`.
     Log(LogCall),
     /// `call: SERVER.TOOL`, `call: fleet/NAME` or `call: graph`.
@@ -75,7 +80,7 @@ impl Call {
             Self::Mcp(call) => call.connection.as_deref(),
             Self::Tool(call) => call.connection.as_deref(),
             Self::AsyncApi(_) | Self::Grpc(_) | Self::A2a(_) | Self::Approval(_) | Self::Log(_) => None,
-            Self::Function(_) | Self::Code(_) | Self::Step(_) => None,
+            Self::Function(_) | Self::Code(_) | Self::Step(_) | Self::List(_) => None,
         }
     }
 
@@ -86,7 +91,7 @@ impl Call {
             Self::Http(_) | Self::OpenApi(_) | Self::Grpc(_) | Self::A2a(_) | Self::Mcp(_) => vec![],
             Self::Approval(call) => vec![&call.messages],
             Self::Log(_) | Self::Tool(_) | Self::Function(_) => vec![],
-            Self::Code(_) | Self::Step(_) => vec![],
+            Self::Code(_) | Self::Step(_) | Self::List(_) => vec![],
         }
     }
 }
@@ -141,6 +146,9 @@ pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<Call>
             }
             if !is_own && let Some(call) = tool::read(&function, fields, reader) {
                 return Some(Call::Tool(call));
+            }
+            if !is_own && let Some(function) = ListFunction::named(&function) {
+                return list::read(function, fields, reader).map(Call::List);
             }
             function::check(&place, &function, reader);
             let arguments = fields.optional("with", reader, object);

@@ -29,6 +29,32 @@ pub struct Length {
     pub milliseconds: u64,
 }
 
+/// Why a text is no [`Length`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum LengthError {
+    /// This text must have the standard form, and does not.
+    #[error("`{0}` is not an ISO 8601 duration such as PT30S or P1DT12H")]
+    NotIso(String),
+    /// It has none of the accepted forms.
+    #[error("`{text}` is not a valid duration: {hint}")]
+    Invalid {
+        /// The text.
+        text: String,
+        /// How to write it.
+        hint: &'static str,
+    },
+    /// This duration is above the limit.
+    #[error("`{0}` is longer than a hundred years")]
+    TooLong(String),
+}
+
+/// The message, for callers that only show it.
+impl From<LengthError> for String {
+    fn from(error: LengthError) -> Self {
+        error.to_string()
+    }
+}
+
 /// The maximum length: a hundred years. So adding it to any wall time stays in range.
 const MAX_MONTHS: u64 = 1200;
 const MAX_MILLISECONDS: u64 = 100 * 366 * DAY_MS;
@@ -49,23 +75,23 @@ impl Length {
     }
 
     /// Parses a text as the version `interpreter` does: ISO 8601, and in newer versions also `24h` or `5 min`.
-    pub(crate) fn parse_in(text: &str, interpreter: u32) -> Result<Self, String> {
+    pub(crate) fn parse_in(text: &str, interpreter: u32) -> Result<Self, LengthError> {
         let standard = Self::parse(text);
         if standard.is_ok() || !Semantics::of(interpreter).duration_spellings {
             return standard;
         }
         match fleet_core::duration::parse(text).map(|length| u64::try_from(length.as_millis())) {
             Ok(Ok(milliseconds @ ..=MAX_MILLISECONDS)) => Ok(Self { months: 0, milliseconds }),
-            Ok(_) => Err(format!("`{text}` is longer than a hundred years")),
+            Ok(_) => Err(LengthError::TooLong(text.to_owned())),
             Err(_) if text.starts_with('P') => standard,
-            Err(hint) => Err(format!("`{text}` is not a valid duration: {hint}")),
+            Err(hint) => Err(LengthError::Invalid { text: text.to_owned(), hint }),
         }
     }
 
     /// Parses ISO 8601 text such as `P1DT2H` or `PT0.25S`. Units must be in order, each at most once; any may have a
     /// fraction.
-    pub fn parse(text: &str) -> Result<Self, String> {
-        let wrong = || format!("`{text}` is not an ISO 8601 duration such as PT30S or P1DT12H");
+    pub fn parse(text: &str) -> Result<Self, LengthError> {
+        let wrong = || LengthError::NotIso(text.to_owned());
         let (date, time) = match text.strip_prefix('P').ok_or_else(wrong)?.split_once('T') {
             Some((date, time)) => (date, Some(time)),
             None => (text.strip_prefix('P').ok_or_else(wrong)?, None),
@@ -93,7 +119,7 @@ impl Length {
         }
         milliseconds += f64::fract(months) * 30.0 * DAY_MS as f64;
         if months > MAX_MONTHS as f64 || milliseconds > MAX_MILLISECONDS as f64 {
-            return Err(format!("`{text}` is longer than a hundred years"));
+            return Err(LengthError::TooLong(text.to_owned()));
         }
         Ok(Self { months: months as u32, milliseconds: milliseconds.round() as u64 })
     }
@@ -210,7 +236,7 @@ mod tests {
 
     #[test]
     fn comma_in_a_number_is_refused() {
-        assert!(Length::parse_in("1,440 min", 9).unwrap_err().contains("comma"));
+        assert!(Length::parse_in("1,440 min", 9).unwrap_err().to_string().contains("comma"));
         assert_eq!(Length::parse_in("1440 min", 9), Ok(Length { months: 0, milliseconds: 86_400_000 }));
     }
 

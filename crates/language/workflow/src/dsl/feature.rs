@@ -96,6 +96,8 @@ pub(crate) enum Feature {
     AgentOptions,
     /// Binary files, aliases and workspaces in a project of code.
     WholeProjects,
+    /// The functions for lists.
+    Lists,
 }
 
 impl Feature {
@@ -135,7 +137,8 @@ impl Feature {
             | Self::NamedHosts
             | Self::Values
             | Self::AgentOptions
-            | Self::WholeProjects => 11,
+            | Self::WholeProjects
+            | Self::Lists => 11,
         }
     }
 }

@@ -19,6 +19,7 @@ use super::call::playbook::FUNCTIONS_SERVER;
 use super::task::KIND_KEYS;
 use super::tools::{self, STANDARD_SERVERS};
 use crate::connector;
+use crate::lists::{self, ListFunction};
 
 /// The definition of a task.
 const TASK: &str = "task";
@@ -42,7 +43,8 @@ pub fn workflow(functions: Vec<Function>) -> Value {
     let root = Spot::root();
     let body = explorer.object(&root, "workflow");
     let spot = root.member("do", &json!({})).item().member("a", &json!({}));
-    let task = task(&mut explorer, &spot, &standard_tools().chain(functions).collect::<Vec<_>>());
+    let for_lists = lists::FUNCTIONS.iter().map(ListFunction::described);
+    let task = task(&mut explorer, &spot, &standard_tools().chain(for_lists).chain(functions).collect::<Vec<_>>());
     let mut definitions = explorer.into_definitions();
     definitions.insert(TASK.to_owned(), task);
     definitions.insert(EXPRESSION.to_owned(), text_with_expression());

@@ -15,7 +15,7 @@ use super::feature::Feature;
 use super::probe::Probe;
 use super::suggest::suggestion;
 use crate::machine::variables::Stage;
-use crate::problem::{Problem, Severity};
+use crate::problem::{MissingArgument, Problem, Severity};
 use crate::source::{Content, Member, Node, Position, pointer_push};
 
 /// Further problems are counted but not listed.
@@ -305,6 +305,15 @@ impl Reader {
     pub(crate) fn note(&mut self, pointer: String, position: Position, severity: Severity, message: String) {
         if self.notes.len() < MAX_PROBLEMS {
             self.notes.push(Problem::new(pointer, position, severity, message));
+        }
+    }
+
+    /// Warns about the call at `pointer`, which lacks an argument.
+    pub(crate) fn note_missing_argument(&mut self, pointer: String, position: Position, missing: MissingArgument) {
+        if self.notes.len() < MAX_PROBLEMS {
+            let message = format!("`{}` needs the argument `{}`; add it to `with`", missing.call, missing.name);
+            let warning = Problem::new(pointer, position, Severity::Warning, message);
+            self.notes.push(Problem { missing_argument: Some(Box::new(missing)), ..warning });
         }
     }
 

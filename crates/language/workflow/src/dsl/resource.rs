@@ -101,7 +101,8 @@ pub(super) fn read_literal_uri(place: &Place<'_>, reader: &mut Reader) -> Option
 /// around names.
 fn check_uri_template(text: &str) -> Result<(), String> {
     check_template(check_scheme(text)?)?;
-    UriTemplate::compile(text, &[]).map(drop)
+    UriTemplate::compile(text, &[])?;
+    Ok(())
 }
 
 /// Checks the scheme and returns the text after `://`.

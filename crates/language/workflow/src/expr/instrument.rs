@@ -12,6 +12,7 @@ use jaq_core::load::lex::StrPart;
 use jaq_core::load::parse::{BinaryOp, Def, Pattern, Term};
 use jaq_core::path::{Opt, Part, Path};
 
+use super::error::{ExpressionError, Malformation};
 use super::natives::TICK;
 use super::{rewrite, strict};
 
@@ -56,7 +57,7 @@ pub(super) struct Instrument<'s> {
 }
 
 /// A rewritten term and its height.
-type Rewritten<'s> = Result<(Term<&'s str>, usize), String>;
+type Rewritten<'s> = Result<(Term<&'s str>, usize), ExpressionError>;
 
 fn counted(term: Term<&str>) -> Term<&str> {
     Term::BinOp(Box::new(Term::Call(TICK, Vec::new())), BinaryOp::Pipe(None), Box::new(term))
@@ -101,11 +102,11 @@ impl<'s> Instrument<'s> {
     }
 
     /// Rewrites a top-level definition of a library.
-    pub(super) fn definition(&mut self, definition: Def<&'s str>) -> Result<Def<&'s str>, String> {
+    pub(super) fn definition(&mut self, definition: Def<&'s str>) -> Result<Def<&'s str>, ExpressionError> {
         self.define(definition, 0).map(|(definition, _)| definition)
     }
 
-    fn boxed(&mut self, term: Term<&'s str>, depth: usize) -> Result<(Box<Term<&'s str>>, usize), String> {
+    fn boxed(&mut self, term: Term<&'s str>, depth: usize) -> Result<(Box<Term<&'s str>>, usize), ExpressionError> {
         self.walk(term, depth).map(|(term, height)| (Box::new(term), height))
     }
 
@@ -243,7 +244,7 @@ impl<'s> Instrument<'s> {
         Ok((Term::BinOp(Box::new(left), operator, Box::new(right)), left_height.max(right_height)))
     }
 
-    fn pattern(&mut self, pattern: Pattern<&'s str>, depth: usize) -> Result<Pattern<&'s str>, String> {
+    fn pattern(&mut self, pattern: Pattern<&'s str>, depth: usize) -> Result<Pattern<&'s str>, ExpressionError> {
         if depth > NESTING_MAX {
             return Err(too_deep());
         }
@@ -320,12 +321,14 @@ impl<'s> Instrument<'s> {
     }
 
     /// Rewrites a definition and adds its function to the scope.
-    fn define(&mut self, definition: Def<&'s str>, depth: usize) -> Result<(Def<&'s str>, usize), String> {
+    fn define(&mut self, definition: Def<&'s str>, depth: usize) -> Result<(Def<&'s str>, usize), ExpressionError> {
         let Def { name, args, body } = definition;
         let is_author = self.origin != Origin::Library;
         if let Some(parameter) = args.iter().find(|parameter| is_author && !parameter.starts_with('$')) {
-            let hint = format!("`${parameter}` instead of `{parameter}`");
-            return Err(format!("the parameters of the function `{name}` must be values: {hint}"));
+            return Err(ExpressionError::FilterParameter {
+                function: name.to_owned(),
+                parameter: (*parameter).to_owned(),
+            });
         }
         let signature = (name, args.len());
         self.locals.push(Local { name: signature, open: true, height: 0 });
@@ -349,7 +352,7 @@ impl<'s> Instrument<'s> {
         let mut highest = 0;
         match self.locals.iter().rev().find(|local| local.name == signature) {
             Some(local) if local.open && self.origin != Origin::Library => {
-                return Err(format!("the function `{name}` calls itself; recursion is not allowed here"));
+                return Err(ExpressionError::Recursion(name.to_owned()));
             }
             Some(local) if !local.open => highest = local.height,
             _ => {
@@ -396,11 +399,11 @@ impl<'s> Instrument<'s> {
         part: Part<Term<&'s str>>,
         depth: usize,
         highest: &mut usize,
-    ) -> Result<Part<Term<&'s str>>, String> {
+    ) -> Result<Part<Term<&'s str>>, ExpressionError> {
         let mut bound = |term: Term<&'s str>| {
             let (term, height) = self.repeated(term, depth)?;
             *highest = (*highest).max(height);
-            Ok::<_, String>(term)
+            Ok::<_, ExpressionError>(term)
         };
         Ok(match part {
             Part::Index(index) => Part::Index(bound(index)?),
@@ -409,6 +412,6 @@ impl<'s> Instrument<'s> {
     }
 }
 
-pub(super) fn too_deep() -> String {
-    format!("the expression is nested deeper than {NESTING_MAX} levels")
+pub(super) fn too_deep() -> ExpressionError {
+    ExpressionError::Malformed(Malformation::TooDeep)
 }

@@ -2,8 +2,12 @@
 
 use serde_json::Value;
 
+use super::val::Val;
+
 /// Every integer with at most this many characters fits into 64 bits.
 const SHORT_INTEGER_BYTES_MAX: usize = 19;
+/// The length of twelve digits with a point and an exponent.
+const SHORT_FLOAT_BYTES_MAX: usize = 16;
 /// 2 to the power of 63.
 const SIGNED_LIMIT: f64 = 9_223_372_036_854_775_808.0;
 
@@ -21,6 +25,14 @@ pub(crate) fn may_be_rounded(value: &Value) -> bool {
 /// Whether `float` is so large that it stands for an integer which arithmetic or parsing has rounded.
 pub(super) fn is_beyond_integers(float: f64) -> bool {
     float.is_finite() && float.abs() >= SIGNED_LIMIT
+}
+
+/// Whether `value` is such a float, or contains one. A float with few digits, such as `6.02e23`, was written so.
+pub(crate) fn contains_rounded(value: &Val) -> bool {
+    let members = value.as_members().into_iter().flatten().map(|(_, member)| member);
+    let mut parts = value.as_items().into_iter().flatten().chain(members);
+    matches!(value, Val::Float(number) if is_beyond_integers(*number) && format!("{number:e}").len() > SHORT_FLOAT_BYTES_MAX)
+        || parts.any(contains_rounded)
 }
 
 /// Whether parsing changes digits of an integer in `json`.

@@ -169,6 +169,14 @@ pub(super) fn add_assembled(allocated_bytes: u64) {
     add_to_event(Usage { steps: 0, allocated_bytes });
 }
 
+/// Counts one pass over `data` outside an expression, so that a loop of such work ends as one of expressions does.
+pub(crate) fn add_work(data: &super::Val) -> Result<(), String> {
+    const BYTES_PER_STEP: u64 = 64;
+    admit_evaluation(Budget::for_data(data.bytes())).map_err(|limit| limit.to_string())?;
+    add_to_event(Usage { steps: data.bytes() / BYTES_PER_STEP, allocated_bytes: 0 });
+    Ok(())
+}
+
 /// What the evaluations for this event have used since the last call.
 pub(crate) fn take_usage() -> Usage {
     UNTAKEN_USAGE.take()

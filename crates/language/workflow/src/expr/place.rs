@@ -17,6 +17,7 @@ use fleet_core::media::essence;
 use fleet_core::text::cut;
 
 pub(crate) use self::joins::shape_of;
+use super::error::{EvaluationError, ExpressionError};
 use super::template::{Part, give_for, split, to_text};
 use super::{Demand, Names, Program, Scope, Val, ValueRules, meter};
 
@@ -152,7 +153,7 @@ fn is_inert(text: &str) -> bool {
 
 impl Composition {
     /// That of a `text` with `${ }`. `None` if it has no value to encode.
-    pub(crate) fn of_text(text: &str, names: Names<'_>, place: Place) -> Result<Option<Self>, String> {
+    pub(crate) fn of_text(text: &str, names: Names<'_>, place: Place) -> Result<Option<Self>, ExpressionError> {
         let parts = match super::expression_body(text) {
             Some(body) => vec![Part::Expression(body)],
             None => split(text, &|_| true)?,
@@ -161,7 +162,11 @@ impl Composition {
     }
 
     /// That of these `parts`. Without a `place`, it is a command.
-    pub(crate) fn of_parts(parts: &[Part<'_>], names: Names<'_>, place: Option<Place>) -> Result<Option<Self>, String> {
+    pub(crate) fn of_parts(
+        parts: &[Part<'_>],
+        names: Names<'_>,
+        place: Option<Place>,
+    ) -> Result<Option<Self>, ExpressionError> {
         if names.rules == ValueRules::Pasted {
             return Ok(None);
         }
@@ -189,29 +194,30 @@ impl Composition {
     }
 
     /// The text for `input`, with each value encoded for `place`.
-    pub(crate) fn evaluate_at(&self, place: Place, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
+    pub(crate) fn evaluate_at(&self, place: Place, input: &Val, scope: &Scope<'_>) -> Result<Val, EvaluationError> {
         let segments = self.segments(input, scope)?;
-        let text = match (segments.as_slice(), place) {
+        let assembled = match (segments.as_slice(), place) {
             // A branch of an expression has given a whole value.
             ([whole], _) => return Ok(whole.value.clone()),
-            (_, Place::Address) => address::assemble(&segments, self.rules)?,
-            (_, Place::Path) => path::assemble(&segments, self.rules)?,
-            (_, Place::Json) => text::json(&segments, self.rules)?,
-            (_, Place::Form) => text::form(&segments, self.rules)?,
-            (_, Place::Markup) => markup::assemble(&segments, self.rules)?,
-            (_, Place::Plain) => segments.iter().map(Segment::text).collect(),
-            (_, Place::Code) => text::code(&segments, self.rules)?,
+            (_, Place::Address) => address::assemble(&segments, self.rules),
+            (_, Place::Path) => path::assemble(&segments, self.rules),
+            (_, Place::Json) => text::json(&segments, self.rules),
+            (_, Place::Form) => text::form(&segments, self.rules),
+            (_, Place::Markup) => markup::assemble(&segments, self.rules),
+            (_, Place::Plain) => Ok(segments.iter().map(Segment::text).collect()),
+            (_, Place::Code) => text::code(&segments, self.rules),
         };
+        let text = assembled.map_err(EvaluationError::Misplaced)?;
         meter::add_assembled(text.len() as u64);
         Ok(Val::text(text))
     }
 
     /// The command for `input`.
-    pub(crate) fn evaluate_command(&self, input: &Val, scope: &Scope<'_>) -> Result<shell::Command, String> {
-        shell::assemble(&self.segments(input, scope)?, self.rules)
+    pub(crate) fn evaluate_command(&self, input: &Val, scope: &Scope<'_>) -> Result<shell::Command, EvaluationError> {
+        shell::assemble(&self.segments(input, scope)?, self.rules).map_err(EvaluationError::Misplaced)
     }
 
-    fn segments(&self, input: &Val, scope: &Scope<'_>) -> Result<Vec<Segment<'_>>, String> {
+    fn segments(&self, input: &Val, scope: &Scope<'_>) -> Result<Vec<Segment<'_>>, EvaluationError> {
         let mut segments = Vec::with_capacity(self.pieces.len());
         for piece in &self.pieces {
             match piece {
@@ -232,7 +238,8 @@ impl Composition {
 
         let bytes = segments.iter().map(|segment| segment.value.bytes()).fold(0, u64::saturating_add);
         if bytes > super::LARGE_VALUE_BYTES_MAX {
-            return Err(format!("the result is larger than {} bytes", super::LARGE_VALUE_BYTES_MAX));
+            let message = format!("the result is larger than {} bytes", super::LARGE_VALUE_BYTES_MAX);
+            return Err(EvaluationError::Limit(message));
         }
         Ok(segments)
     }
@@ -240,7 +247,7 @@ impl Composition {
 
 impl Piece {
     /// The piece of an expression. If it `is_text` for certain, each `+` joins texts.
-    fn compile(body: &str, names: Names<'_>, is_text: bool) -> Result<Self, String> {
+    fn compile(body: &str, names: Names<'_>, is_text: bool) -> Result<Self, ExpressionError> {
         let shape = shape_of(body);
         if shape.has_literals || is_text && shape.is_sum {
             let reshape = if is_text { joins::in_parts_of_text } else { joins::in_parts };

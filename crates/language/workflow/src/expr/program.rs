@@ -11,6 +11,7 @@ use jaq_core::load::{Arena, File, Loader};
 use jaq_core::path::{Opt, Part};
 use jaq_core::{Compiler, Ctx, Filter, Vars};
 
+use super::error::{EngineFailure, EvaluationError, ExpressionError, Malformation};
 use super::instrument::{Instrument, Origin};
 use super::interrupt::Interrupt;
 use super::library::{self, Library};
@@ -52,7 +53,7 @@ pub struct Program {
     /// Whether it has the results of [`Semantics::exact_jq`].
     pub(super) is_exact: bool,
     /// Whether it refuses mistakes.
-    is_strict: bool,
+    pub(super) is_strict: bool,
     /// Whether it only selects a part of a value.
     is_path: bool,
 }
@@ -73,23 +74,24 @@ impl fmt::Debug for Program {
 
 impl Program {
     /// Compiles an expression without its `${ }`.
-    pub fn compile<'a>(text: &str, names: impl Into<Names<'a>>) -> Result<Self, String> {
+    pub fn compile<'a>(text: &str, names: impl Into<Names<'a>>) -> Result<Self, ExpressionError> {
         Self::compile_reshaped(text, names.into(), |term| term)
     }
 
     /// Compiles what `reshape` makes of an expression.
-    pub(super) fn compile_reshaped(text: &str, names: Names<'_>, reshape: Reshape) -> Result<Self, String> {
+    pub(super) fn compile_reshaped(text: &str, names: Names<'_>, reshape: Reshape) -> Result<Self, ExpressionError> {
         if text.len() > EXPRESSION_BYTES_MAX {
-            return Err(format!("the expression is longer than {EXPRESSION_BYTES_MAX} bytes"));
+            return Err(ExpressionError::Malformed(Malformation::TooLong));
         }
+
+        let compile = || contained(|| Self::compile_here(text, names, reshape), |failure| Err(failure.into()));
         if openings(text)? <= SHALLOW_MAX {
-            return contained(|| Self::compile_here(text, names, reshape), Err);
+            return compile();
         }
-        on_big_stack(|| contained(|| Self::compile_here(text, names, reshape), Err))
-            .map_err(|error| no_thread(&error))?
+        on_big_stack(compile).map_err(|error| no_thread(&error))?
     }
 
-    fn compile_here(text: &str, names: Names<'_>, reshape: Reshape) -> Result<Self, String> {
+    fn compile_here(text: &str, names: Names<'_>, reshape: Reshape) -> Result<Self, ExpressionError> {
         let is_exact = Semantics::of(names.interpreter).exact_jq;
         // The tokens as written give the better message for an error.
         let mut term = parse(text, |tokens| tokens)?;
@@ -141,7 +143,7 @@ impl Program {
 
     /// Evaluates the expression on `input` at the recorded time. `variable` returns the value of each variable. The
     /// steps count towards the budget of the event ([`super::begin_event`]).
-    pub fn evaluate(&self, input: &Val, variable: &dyn Fn(&str) -> Val, now_ms: u64) -> Result<Val, String> {
+    pub fn evaluate(&self, input: &Val, variable: &dyn Fn(&str) -> Val, now_ms: u64) -> Result<Val, EvaluationError> {
         self.evaluate_for(Demand::Any, input, variable, now_ms)
     }
 
@@ -152,7 +154,7 @@ impl Program {
         input: &Val,
         variable: &dyn Fn(&str) -> Val,
         now_ms: u64,
-    ) -> Result<Val, String> {
+    ) -> Result<Val, EvaluationError> {
         let (filter, variables, deep) = match &self.code {
             Code::Keys { variable: name, keys } => {
                 let start = name.as_deref().map_or_else(|| input.clone(), variable);
@@ -164,7 +166,7 @@ impl Program {
                     return Ok(value);
                 };
                 let lookups = Lookups::of(|| drop(follow(start, keys)));
-                return Err(strict::explain(&mistake, &lookups, &self.text, input, variable));
+                return Err(EvaluationError::Mistake(strict::explain(&mistake, &lookups, &self.text, input, variable)));
             }
             Code::Filter { filter, variables, deep } => (filter, variables, *deep),
         };
@@ -172,7 +174,7 @@ impl Program {
         let values: Vec<Val> = variables.iter().map(|name| variable(name)).collect();
         let data_bytes = values.iter().map(Val::bytes).fold(input.bytes(), u64::saturating_add);
         let budget = if self.takes_large_data { Budget::for_data(data_bytes) } else { Budget::LEAST };
-        meter::admit_evaluation(budget).map_err(|limit| limit.to_string())?;
+        meter::admit_evaluation(budget).map_err(exceeded)?;
         let evaluation = Evaluation { program: self, filter, input, demand, budget, now_ms };
         let evaluated = on_its_stack(deep, || evaluation.run(values))?;
         meter::add_to_event(evaluated.usage);
@@ -181,7 +183,7 @@ impl Program {
 
         let values: Vec<Val> = variables.iter().map(|name| variable(name)).collect();
         let lookups = on_its_stack(deep, || Lookups::of(|| drop(evaluation.run(values))))?;
-        Err(strict::explain(&mistake, &lookups, &self.text, input, variable))
+        Err(EvaluationError::Mistake(strict::explain(&mistake, &lookups, &self.text, input, variable)))
     }
 }
 
@@ -196,7 +198,7 @@ struct Evaluation<'a> {
 }
 
 struct Evaluated {
-    result: Result<Val, String>,
+    result: Result<Val, EvaluationError>,
     /// What makes the result invalid, or is the cause of its error.
     mistake: Option<Mistake>,
     usage: meter::Usage,
@@ -208,7 +210,7 @@ impl Evaluation<'_> {
     fn run(&self, values: Vec<Val>) -> Evaluated {
         let Program { is_exact, is_strict, is_path, .. } = *self.program;
         meter::begin(self.now_ms, self.budget, is_exact);
-        let failed = |message| (Err(message), meter::Usage::default());
+        let failed = |failure| (Err(EvaluationError::Engine(failure)), meter::Usage::default());
         let work = || contained(|| run(self.filter, self.input, values), failed);
         let ((result, usage), noted) = strict::watching(is_strict, work);
 
@@ -218,7 +220,12 @@ impl Evaluation<'_> {
                 let is_missing = is_path && self.demand == Demand::Parameter && matches!(value, Val::Null);
                 self.demand.mistake(value, is_missing).filter(|_| is_strict)
             }
-            Err(message) => noted.filter(|_| has_stopped || message.starts_with("cannot calculate")),
+            Err(error) => {
+                // An error of jaq is only a text.
+                let is_arithmetic =
+                    matches!(error, EvaluationError::Raised(text) if text.starts_with("cannot calculate"));
+                noted.filter(|_| has_stopped || is_arithmetic)
+            }
         };
         if has_stopped {
             // Otherwise all values would count as equal until the next evaluation.
@@ -229,7 +236,7 @@ impl Evaluation<'_> {
 }
 
 /// Runs `work` here, or on a separate stack if its expression is `deep`.
-fn on_its_stack<T: Send>(deep: bool, work: impl FnOnce() -> T + Send) -> Result<T, String> {
+fn on_its_stack<T: Send>(deep: bool, work: impl FnOnce() -> T + Send) -> Result<T, EngineFailure> {
     if !deep {
         return Ok(work());
     }
@@ -242,19 +249,23 @@ fn lacks(value: &Val, keys: &[String]) -> bool {
     keys.iter().try_fold(value, |value, key| value.get(key)).is_none()
 }
 
-fn no_thread(error: &std::io::Error) -> String {
-    format!("cannot start a thread for the expression: {error}")
+fn no_thread(error: &std::io::Error) -> EngineFailure {
+    EngineFailure::NoThread(error.to_string())
+}
+
+/// The message has the budget of this thread, so it is written at once.
+fn exceeded(limit: Limit) -> EvaluationError {
+    EvaluationError::Limit(limit.to_string())
 }
 
 /// Runs `work` and converts a panic of the engine to an error. A single bad expression must not stop the robot, and it
 /// fails in the same way on a replay.
-fn contained<T>(work: impl FnOnce() -> T, failed: impl FnOnce(String) -> T) -> T {
-    std::panic::catch_unwind(std::panic::AssertUnwindSafe(work))
-        .unwrap_or_else(|_| failed("the expression engine failed on this expression".to_owned()))
+fn contained<T>(work: impl FnOnce() -> T, failed: impl FnOnce(EngineFailure) -> T) -> T {
+    std::panic::catch_unwind(std::panic::AssertUnwindSafe(work)).unwrap_or_else(|_| failed(EngineFailure::Panic))
 }
 
 /// The first output of a filter, and what it has used of its budget.
-fn run(filter: &Filter<Kind>, input: &Val, values: Vec<Val>) -> (Result<Val, String>, meter::Usage) {
+fn run(filter: &Filter<Kind>, input: &Val, values: Vec<Val>) -> (Result<Val, EvaluationError>, meter::Usage) {
     let context = Ctx::<Kind>::new(&filter.lut, Vars::new(values));
     let mut outputs = filter.id.run((context, input.clone()));
     let mut first = outputs.next();
@@ -266,20 +277,20 @@ fn run(filter: &Filter<Kind>, input: &Val, values: Vec<Val>) -> (Result<Val, Str
         }
     }
     let result = match (meter::reached(), first) {
-        (Some(limit), _) => Err(limit.to_string()),
+        (Some(limit), _) => Err(exceeded(limit)),
         (None, None) => Ok(Val::Null),
-        (None, Some(Ok(value))) if value.bytes() > meter::budget().result_bytes => Err(Limit::ResultSize.to_string()),
+        (None, Some(Ok(value))) if value.bytes() > meter::budget().result_bytes => Err(exceeded(Limit::ResultSize)),
         (None, Some(Ok(value))) => Ok(value),
-        (None, Some(Err(exception))) => Err(match exception.get_err() {
+        (None, Some(Err(exception))) => Err(EvaluationError::Raised(match exception.get_err() {
             Ok(error) => message_of(error),
             Err(_) => "the expression breaks out of itself".to_owned(),
-        }),
+        })),
     };
     (result, meter::usage())
 }
 
 /// An upper bound for the parser's depth on a text. Computing it needs no stack.
-fn openings(text: &str) -> Result<usize, String> {
+fn openings(text: &str) -> Result<usize, ExpressionError> {
     let (mut openings, mut brackets, mut deepest) = (0, 0_usize, 0);
     for byte in text.bytes() {
         match byte {
@@ -308,34 +319,40 @@ fn message_of(error: jaq_core::Error<Val>) -> String {
     }
 }
 
-fn follow(mut value: Val, keys: &[String]) -> Result<Val, String> {
+fn follow(mut value: Val, keys: &[String]) -> Result<Val, EvaluationError> {
     for key in keys {
         value = match value {
             Val::Null => return Ok(Val::Null),
             Val::Obj(_) => value.member(key),
-            other => return Err(format!("cannot index {other} with {}", Val::text(key.as_str()))),
+            other => {
+                let message = format!("cannot index {other} with {}", Val::text(key.as_str()));
+                return Err(EvaluationError::Raised(message));
+            }
         };
     }
     Ok(value)
 }
 
 /// Parses the tokens of `text` after `prepare` has changed them.
-fn parse<'s>(text: &'s str, prepare: fn(Tokens<'s>) -> Tokens<'s>) -> Result<Term<&'s str>, String> {
+fn parse<'s>(text: &'s str, prepare: fn(Tokens<'s>) -> Tokens<'s>) -> Result<Term<&'s str>, ExpressionError> {
     let failed = |expected: &str, found: &str| {
         let end = text.len() - found.len().min(text.len());
         let start = (found.as_ptr() as usize).checked_sub(text.as_ptr() as usize);
         let offset = start.filter(|offset| *offset <= text.len()).unwrap_or(end);
-        let rest = cut(text.get(offset..).unwrap_or_default(), 20);
-        let place = if rest.is_empty() { "at its end".to_owned() } else { format!("at `{rest}`") };
-        format!("the expression is not jq: expected {expected} {place}{}", correction(text, offset))
+        ExpressionError::Malformed(Malformation::Syntax {
+            offset,
+            expected: expected.to_owned(),
+            excerpt: cut(text.get(offset..).unwrap_or_default(), 20).to_owned(),
+            correction: correction(text, offset),
+        })
     };
     let tokens = Lexer::new(text).lex().map(prepare).map_err(|errors| match errors.first() {
         Some((expected, found)) => failed(expected.as_str(), found),
-        None => "the expression is not jq".to_owned(),
+        None => ExpressionError::Malformed(Malformation::Unreadable),
     })?;
     Parser::new(&tokens).parse(|parser| parser.term()).map_err(|errors| match errors.first() {
         Some((expected, found)) => failed(expected.as_str(), found.map_or(&text[text.len()..], |token| token.as_str())),
-        None => "the expression is not jq".to_owned(),
+        None => ExpressionError::Malformed(Malformation::Unreadable),
     })
 }
 
@@ -411,7 +428,7 @@ fn keys_of(term: &Term<&str>, variables: &[&str]) -> Option<Code> {
 }
 
 /// Compiles a filter. Also returns the oldest interpreter version that knows its functions.
-fn compile_filter<'s>(text: &'s str, term: Term<&'s str>, names: Names<'s>) -> Result<(Code, u32), String> {
+fn compile_filter<'s>(text: &'s str, term: Term<&'s str>, names: Names<'s>) -> Result<(Code, u32), ExpressionError> {
     let (variables, library) = (names.variables, Library::of(names.interpreter));
     let origin = if names.rules == ValueRules::Strict { Origin::StrictAuthor } else { Origin::Author };
     let mut instrument = Instrument::new(origin, Semantics::of(names.interpreter).exact_jq);
@@ -429,7 +446,7 @@ fn compile_filter<'s>(text: &'s str, term: Term<&'s str>, names: Names<'s>) -> R
     let whole = Def { name: MAIN_CODE, args: Vec::new(), body };
     let modules = Loader::new(definitions.into_iter().chain([whole]))
         .load(&arena, File { code: MAIN_CODE, path: () })
-        .map_err(|_| format!("cannot load the expression `{}`", cut(text, 80)))?;
+        .map_err(|_| ExpressionError::NotLoaded(cut(text, 80).to_owned()))?;
     let filter = Compiler::default()
         .with_funs(functions)
         .with_global_vars(globals.iter().map(String::as_str))
@@ -449,30 +466,25 @@ fn mentions(read: &BTreeSet<&str>, name: &str) -> bool {
     read.iter().any(|variable| variable.strip_prefix('$') == Some(name))
 }
 
-fn unknown_function(library: &Library, name: &str, arity: usize) -> String {
+fn unknown_function(library: &Library, name: &str, arity: usize) -> ExpressionError {
     let known = library.arities(name);
     if library::reads_machine(name) {
-        return format!("there is no function `{name}`, because expressions cannot access the machine");
+        return ExpressionError::MachineFunction(name.to_owned());
     }
     if known.is_empty() {
-        return format!("there is no function `{name}`");
+        return ExpressionError::UnknownFunction(name.to_owned());
     }
-    let listed = known.iter().map(usize::to_string).collect::<Vec<_>>().join(" or ");
-    format!("the function `{name}` takes {listed} arguments, not {arity}")
+    ExpressionError::ArgumentCount { function: name.to_owned(), expected: known.into_iter().collect(), given: arity }
 }
 
-fn describe(errors: jaq_core::compile::Errors<&str, ()>, variables: &[&str]) -> String {
+fn describe(errors: jaq_core::compile::Errors<&str, ()>, variables: &[&str]) -> ExpressionError {
     let undefined = errors.into_iter().flat_map(|(_, undefined)| undefined).next();
     match undefined {
         Some((name, jaq_core::compile::Undefined::Var)) => {
-            let listed = variables.iter().map(|name| format!("${name}")).collect::<Vec<_>>().join(", ");
-            if listed.is_empty() {
-                format!("there is no variable `{name}` here")
-            } else {
-                format!("there is no variable `{name}` here; there are {listed}")
-            }
+            let known = variables.iter().map(|name| format!("${name}")).collect();
+            ExpressionError::UnknownVariable { name: name.to_owned(), known }
         }
-        Some((name, kind)) => format!("there is no {} `{name}`", kind.as_str()),
-        None => "the expression does not compile".to_owned(),
+        Some((name, kind)) => ExpressionError::Undefined { what: kind.as_str(), name: name.to_owned() },
+        None => ExpressionError::NotCompiled,
     }
 }

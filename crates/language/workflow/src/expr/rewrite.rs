@@ -13,6 +13,7 @@ use jaq_core::load::parse::{BinaryOp, Def, Pattern, Term};
 use jaq_core::ops::Math;
 use jaq_core::path::{Opt, Part, Path};
 
+use super::error::ExpressionError;
 use super::exact::FRACTIONAL_REMAINDER;
 use super::instrument::too_deep;
 use super::results::{self, Results};
@@ -67,7 +68,7 @@ fn mark_inside(Token(text, kind): Token<&str>) -> Token<&str> {
 }
 
 /// Rewrites the top of a term. The caller continues with the terms inside the result.
-pub(super) fn term(term: Tree<'_>) -> Result<Tree<'_>, String> {
+pub(super) fn term(term: Tree<'_>) -> Result<Tree<'_>, ExpressionError> {
     Ok(match with_remainder(term) {
         Term::BinOp(left, BinaryOp::Alt, right) if results::of(&left) == Results::Several => {
             // As a path, jaq's `//` also selects the values that are `null` or false.
@@ -176,7 +177,7 @@ fn object<'s>(mut members: Vec<(Tree<'s>, Option<Tree<'s>>)>) -> Tree<'s> {
 
 /// Binds the interpolations, indices or arguments of a term to variables, the last one outermost, if one of them
 /// has several results.
-fn with_last_operand_first(mut term: Tree<'_>) -> Result<Tree<'_>, String> {
+fn with_last_operand_first(mut term: Tree<'_>) -> Result<Tree<'_>, ExpressionError> {
     let mut operands: Vec<&mut Tree<'_>> = match &mut term {
         Term::Str(_, parts) => {
             parts.iter_mut().filter_map(|part| if let StrPart::Term(term) = part { Some(term) } else { None }).collect()

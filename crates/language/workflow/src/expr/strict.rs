@@ -22,7 +22,7 @@ pub(crate) use self::explanation::DATA_SOURCE;
 pub use self::explanation::member_path;
 pub(super) use self::explanation::{Lookups, explain, note_null};
 use super::arithmetic::{Error, ValR, repeat};
-use super::long_integers::is_beyond_integers;
+use super::long_integers::{contains_rounded, is_beyond_integers};
 use super::meter::{self, Limit};
 use super::natives::Kind;
 use super::results::{self, Results, plain_text};
@@ -34,6 +34,10 @@ type Tree<'s> = Term<&'s str>;
 pub(super) const FOR_TEXT: &str = "text!";
 /// The same for the items of a list.
 const ITEMS_FOR_TEXT: &str = "texts!";
+/// The function that passes on a value in which no integer has lost digits.
+const WITH_ALL_DIGITS: &str = "digits!";
+/// The function that passes on an entry, or a list of entries, whose key is not `null`.
+const WITH_KEY: &str = "key!";
 
 /// The function for `*` on a literal text.
 const REPEAT: &str = "*!";
@@ -42,17 +46,21 @@ const FOR_CONDITION: &str = "condition!";
 
 /// The functions that turn their input into text, and would write `null`.
 const TEXT_FUNCTIONS: [&str; 7] = ["tostring", "@text", "@uri", "@sh", "@html", "@base64", "@base64d"];
+/// Those that write `null` on purpose.
+const FORMAT_FUNCTIONS: [&str; 7] = ["tojson", "@json", "@csv", "@tsv", "as_lines", "as_table", "as_html_table"];
 
 /// A step after which jq would go on.
 #[derive(Clone, Debug)]
 pub(super) enum Mistake {
     /// Arithmetic on these operands.
     Calculation(Val, Val),
-    /// A comparison by order of these operands.
+    /// A comparison of these operands.
     Order(Val, Val),
     /// `==` or `!=` between two missing members.
     NothingToCompare,
     NullInText,
+    /// All entries with the key `null` would become one member.
+    NullAsKey,
     /// Decoded bytes are not UTF-8.
     NotText,
     /// An integer has lost digits.
@@ -86,6 +94,7 @@ impl Demand {
     pub(super) fn mistake(self, value: &Val, is_missing: bool) -> Option<Mistake> {
         match (self, value) {
             (_, Val::Float(number)) if is_beyond_integers(*number) => Some(Mistake::Rounded),
+            (Self::Text, _) if contains_rounded(value) => Some(Mistake::Rounded),
             (Self::Text, Val::Null) => Some(Mistake::NullInText),
             (Self::Parameter, _) if is_missing => Some(Mistake::MissingParameter),
             (Self::Expected, _) if is_missing => Some(Mistake::NothingExpected),
@@ -169,6 +178,9 @@ pub(super) fn checked<'s>(term: Tree<'s>, is_compared: bool, called: &mut BTreeS
         Term::BinOp(left, BinaryOp::Cmp(operator @ (Cmp::Eq | Cmp::Ne)), right) => {
             match (member_of(&left), member_of(&right)) {
                 (Some(left), Some(right)) => call(name_of(operator), left.into_iter().chain(right).collect()),
+                _ if is_number_or_flag(&left) || is_number_or_flag(&right) => {
+                    call(name_of(operator), vec![*left, *right])
+                }
                 _ => Term::BinOp(left, BinaryOp::Cmp(operator), right),
             }
         }
@@ -186,6 +198,11 @@ pub(super) fn checked<'s>(term: Tree<'s>, is_compared: bool, called: &mut BTreeS
             Term::Str(format, parts.collect())
         }
         Term::Call(name, _) if TEXT_FUNCTIONS.contains(&name) => pipe(call(FOR_TEXT, Vec::new()), term),
+        Term::Call(name, _) if FORMAT_FUNCTIONS.contains(&name) => pipe(call(WITH_ALL_DIGITS, Vec::new()), term),
+        Term::Call("from_entries", _) => pipe(call(WITH_KEY, Vec::new()), term),
+        Term::Call(name @ "with_entries", arguments) => {
+            Term::Call(name, arguments.into_iter().map(|change| pipe(change, call(WITH_KEY, Vec::new()))).collect())
+        }
         Term::Call("join", _) => pipe(call(ITEMS_FOR_TEXT, Vec::new()), term),
         term => term,
     }
@@ -224,6 +241,17 @@ fn name_of(operator: Cmp) -> &'static str {
     }
 }
 
+/// Whether `term` is a literal number or boolean, or the text of one.
+fn is_number_or_flag(term: &Tree<'_>) -> bool {
+    matches!(term, Term::Num(_) | Term::Call("true" | "false", _)) || plain_text(term).and_then(spelled).is_some()
+}
+
+/// The number or the boolean that `text` spells.
+fn spelled(text: &str) -> Option<Val> {
+    let flag = text.to_ascii_lowercase().parse().ok().map(Val::Bool);
+    flag.or_else(|| text.parse().ok().filter(|number: &f64| number.is_finite()).map(Val::Float))
+}
+
 /// The object and the key of a path that has one result and ends with a literal key.
 fn member_of<'s>(term: &Tree<'s>) -> Option<[Tree<'s>; 2]> {
     let Term::Path(head, Path(parts)) = term else { return None };
@@ -233,17 +261,21 @@ fn member_of<'s>(term: &Tree<'s>) -> Option<[Tree<'s>; 2]> {
 }
 
 /// The functions that [`checked`] calls.
-pub(super) fn functions() -> [Fun<Kind>; 10] {
+pub(super) fn functions() -> [Fun<Kind>; 14] {
     [
         run((name_of(Cmp::Lt), v(2), |cv| bome(by_order(cv, Cmp::Lt)))),
         run((name_of(Cmp::Le), v(2), |cv| bome(by_order(cv, Cmp::Le)))),
         run((name_of(Cmp::Gt), v(2), |cv| bome(by_order(cv, Cmp::Gt)))),
         run((name_of(Cmp::Ge), v(2), |cv| bome(by_order(cv, Cmp::Ge)))),
+        run((name_of(Cmp::Eq), v(2), |cv| bome(by_values(cv, Cmp::Eq)))),
+        run((name_of(Cmp::Ne), v(2), |cv| bome(by_values(cv, Cmp::Ne)))),
         run((name_of(Cmp::Eq), v(4), |cv| bome(by_members(cv, Cmp::Eq)))),
         run((name_of(Cmp::Ne), v(4), |cv| bome(by_members(cv, Cmp::Ne)))),
         run((FOR_CONDITION, v(0), |cv| {
             bome(Demand::Condition.mistake(&cv.1, false).map_or(Ok(()), refuse).map(|()| cv.1))
         })),
+        run((WITH_ALL_DIGITS, v(0), |cv| bome(check_digits(&cv.1).map(|()| cv.1)))),
+        run((WITH_KEY, v(0), |cv| bome(check_key(&cv.1).map(|()| cv.1)))),
         run((REPEAT, v(2), |cv| bome(repeated(cv)))),
         run((FOR_TEXT, v(0), |cv| bome(check_for_text(&cv.1).map(|()| cv.1)))),
         run((ITEMS_FOR_TEXT, v(0), |cv| bome(check_items_for_text(&cv.1).map(|()| cv.1)))),
@@ -280,7 +312,43 @@ fn by_members(mut cv: Cv<'_, Kind>, operator: Cmp) -> ValR {
     if lacks_left && lacks_right {
         refuse(Mistake::NothingToCompare)?;
     }
-    Ok(Val::Bool(operator.run(&left, &right)))
+    equality(&left, operator, &right)
+}
+
+fn by_values(mut cv: Cv<'_, Kind>, operator: Cmp) -> ValR {
+    let right = cv.0.pop_var();
+    let left = cv.0.pop_var();
+    equality(&left, operator, &right)
+}
+
+/// Refuses operands that differ only in their types, such as `"0"` and `0`, and those whose last digits are not known.
+fn equality(left: &Val, operator: Cmp, right: &Val) -> ValR {
+    let spells = |text: &Val, other: &Val| match (text.as_text().and_then(spelled), other) {
+        (Some(Val::Bool(flag)), Val::Bool(other)) => flag == *other,
+        (Some(Val::Float(number)), _) => other.as_float().is_some_and(|other| number.total_cmp(&other).is_eq()),
+        _ => false,
+    };
+    if spells(left, right) || spells(right, left) {
+        refuse(Mistake::Order(left.clone(), right.clone()))?;
+    }
+    if matches!((left, right), (Val::Float(_), Val::Float(_))) && contains_rounded(left) && contains_rounded(right) {
+        refuse(Mistake::Rounded)?;
+    }
+    Ok(Val::Bool(operator.run(left, right)))
+}
+
+fn check_digits(value: &Val) -> Result<(), Error> {
+    if contains_rounded(value) { refuse(Mistake::Rounded) } else { Ok(()) }
+}
+
+fn check_key(entry: &Val) -> Result<(), Error> {
+    if let Some(entries) = entry.as_items() {
+        return entries.iter().try_for_each(check_key);
+    }
+
+    let is_given = |name| entry.get(name).is_some_and(|key| !matches!(key, Val::Null));
+    let is_keyless = entry.get("key").is_some() && !["key", "Key", "name", "Name", "k", "K"].into_iter().any(is_given);
+    if is_keyless { refuse(Mistake::NullAsKey) } else { Ok(()) }
 }
 
 fn check_for_text(value: &Val) -> Result<(), Error> {

@@ -5,6 +5,7 @@ use jaq_core::load::parse::{BinaryOp, Term};
 use jaq_core::path::{Opt, Part};
 
 use super::program::{inspect, shallow_term};
+use super::results::all_terms;
 
 /// A key that an expression reads directly from its input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,4 +98,10 @@ pub(crate) fn in_brackets(text: &str) -> Option<String> {
         let is_key = !key.contains('$') && !key.starts_with('-') && !key.ends_with('-');
         is_key.then(|| format!("{}[\"{key}\"]", if start.is_empty() { "." } else { start }))
     })
+}
+
+/// Whether `expression` calls the function `name`.
+pub(crate) fn calls(expression: &str, name: &str) -> bool {
+    let is_call = |term: &&Term<&str>| matches!(term, Term::Call(called, _) if *called == name);
+    inspect(expression, |whole| all_terms(whole).iter().any(is_call)).unwrap_or_default()
 }

@@ -223,7 +223,7 @@ mod tests {
         let program = Program::compile(expression, &["context"])?;
         assert_eq!(program.interpreter(), 10);
         begin_event();
-        program.evaluate(&input.into(), &|_| Val::Null, 0).map(|value| value.to_json())
+        Ok(program.evaluate(&input.into(), &|_| Val::Null, 0)?.to_json())
     }
 
     #[test]

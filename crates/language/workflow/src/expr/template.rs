@@ -9,14 +9,17 @@ use fleet_core::text::cut;
 use fleet_semantics::Semantics;
 use serde_json::Value;
 
+use super::error::{EvaluationError, ExpressionError};
+use super::long_integers::contains_rounded;
 use super::meter;
 use super::place::{Composition, Place};
 use super::program::Program;
+use super::strict::{Lookups, Mistake, explain};
 use super::val::Val;
 use super::{Demand, LARGE_VALUE_BYTES_MAX, Names, RESULT_BYTES_MAX, Scope, VALUE_DEPTH_MAX, expression_body};
 
 /// The function that compiles a string: [`Template::compile_text`] or [`Template::compile_loosely`].
-pub type ReadText = fn(&str, Names<'_>) -> Result<Template, String>;
+pub type ReadText = fn(&str, Names<'_>) -> Result<Template, ExpressionError>;
 
 /// A compiled value.
 #[derive(Debug)]
@@ -33,6 +36,8 @@ pub enum Template {
     Text(Vec<Piece>),
     /// A text whose values are encoded for this place.
     Placed(Composition, Place),
+    /// A member of an object, which is left out if the expression is true.
+    Omissible(Program, Box<Template>),
     /// An array that contains expressions.
     Array(Vec<Template>),
     /// An object that contains expressions.
@@ -53,8 +58,8 @@ impl Template {
     pub fn compile(
         value: &Value,
         names: Names<'_>,
-        read: impl Fn(&str, Names<'_>) -> Result<Self, String> + Copy,
-    ) -> Result<Self, String> {
+        read: impl Fn(&str, Names<'_>) -> Result<Self, ExpressionError> + Copy,
+    ) -> Result<Self, ExpressionError> {
         match value {
             Value::String(text) => read(text, names),
             Value::Array(items) => {
@@ -68,7 +73,7 @@ impl Template {
                 let members = members
                     .iter()
                     .map(|(key, value)| Ok((key.clone(), Self::compile(value, names, read)?)))
-                    .collect::<Result<Vec<_>, String>>()?;
+                    .collect::<Result<Vec<_>, ExpressionError>>()?;
                 Ok(match literals(members.iter().map(|(_, value)| value)) {
                     Some(values) => {
                         let keys = members.into_iter().map(|(key, _)| key);
@@ -82,7 +87,7 @@ impl Template {
     }
 
     /// Compiles a string that may contain `${ }`.
-    pub fn compile_text(text: &str, names: Names<'_>) -> Result<Self, String> {
+    pub fn compile_text(text: &str, names: Names<'_>) -> Result<Self, ExpressionError> {
         if let Some(body) = expression_body(text) {
             return Program::compile(body, names).map(Self::Expression);
         }
@@ -90,13 +95,13 @@ impl Template {
     }
 
     /// As [`Self::compile_text`], for a text at `place`. `None` if it has no value to encode.
-    pub(crate) fn compile_placed(text: &str, names: Names<'_>, place: Place) -> Result<Option<Self>, String> {
+    pub(crate) fn compile_placed(text: &str, names: Names<'_>, place: Place) -> Result<Option<Self>, ExpressionError> {
         Ok(Composition::of_text(text, names, place)?.map(|composition| Self::Placed(composition, place)))
     }
 
     /// Compiles a string that is evaluated as a whole if possible. A string with `${ }` is compiled as in strict mode.
     /// A number, `true` or `null` written as text remains text, and a string that mentions a secret is not evaluated.
-    pub fn compile_loosely(text: &str, names: Names<'_>) -> Result<Self, String> {
+    pub fn compile_loosely(text: &str, names: Names<'_>) -> Result<Self, ExpressionError> {
         if text.contains("${") {
             return Self::compile_text(text, names);
         }
@@ -112,24 +117,24 @@ impl Template {
 
     /// Compiles a script, in which `${` may have its own meaning. `${ }` is an expression only if it begins with `.` or
     /// with one of the variables. `${name}` is left unchanged.
-    pub fn compile_script(text: &str, names: Names<'_>) -> Result<Self, String> {
+    pub fn compile_script(text: &str, names: Names<'_>) -> Result<Self, ExpressionError> {
         Self::of_code(text, split_script(text, names)?, names)
     }
 
     /// Compiles a shell command. As in a script, and `${ }` is also an expression if it begins with a space and is valid
     /// jq. `${HOME}` is left to the shell.
-    pub fn compile_command(text: &str, names: Names<'_>) -> Result<Self, String> {
+    pub fn compile_command(text: &str, names: Names<'_>) -> Result<Self, ExpressionError> {
         Self::of_code(text, split_command(text, names)?, names)
     }
 
-    fn of_code(text: &str, parts: Vec<Part<'_>>, names: Names<'_>) -> Result<Self, String> {
+    fn of_code(text: &str, parts: Vec<Part<'_>>, names: Names<'_>) -> Result<Self, ExpressionError> {
         match parts.as_slice() {
             [Part::Expression(body)] => Program::compile(body, names).map(Self::Expression),
             _ => Self::of_parts(text, parts, names),
         }
     }
 
-    fn of_parts(text: &str, parts: Vec<Part<'_>>, names: Names<'_>) -> Result<Self, String> {
+    fn of_parts(text: &str, parts: Vec<Part<'_>>, names: Names<'_>) -> Result<Self, ExpressionError> {
         if parts.iter().all(|part| matches!(part, Part::Literal(_))) {
             return Ok(Self::Literal(Val::text(text)));
         }
@@ -141,7 +146,7 @@ impl Template {
     }
 
     /// Compiles a field that is always an expression, bare or in `${ }`.
-    pub fn compile_expression(text: &str, names: Names<'_>) -> Result<Self, String> {
+    pub fn compile_expression(text: &str, names: Names<'_>) -> Result<Self, ExpressionError> {
         Program::compile(expression_body(text).unwrap_or(text), names).map(Self::Expression)
     }
 
@@ -157,6 +162,7 @@ impl Template {
                 })
                 .collect(),
             Self::Placed(composition, _) => composition.programs().collect(),
+            Self::Omissible(_, value) => value.programs(),
             Self::Literal(_) | Self::Loose(..) | Self::Array(_) | Self::Object(_) => Vec::new(),
         }
     }
@@ -170,6 +176,7 @@ impl Template {
     fn takes_large_data(&self) -> bool {
         match self {
             Self::Loose(program, _) => program.takes_large_data,
+            Self::Omissible(_, value) => value.takes_large_data(),
             Self::Array(items) => items.iter().any(Self::takes_large_data),
             Self::Object(members) => members.iter().any(|(_, value)| value.takes_large_data()),
             Self::Literal(_) | Self::Expression(_) | Self::Parameter(_) | Self::Text(_) | Self::Placed(..) => {
@@ -179,12 +186,12 @@ impl Template {
     }
 
     /// Evaluates on `input`.
-    pub fn evaluate(&self, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
+    pub fn evaluate(&self, input: &Val, scope: &Scope<'_>) -> Result<Val, EvaluationError> {
         self.within_limits(self.fill_in("", input, scope)?)
     }
 
     /// Evaluates on `input`, for a place with this `demand`.
-    pub fn evaluate_for(&self, demand: Demand, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
+    pub fn evaluate_for(&self, demand: Demand, input: &Val, scope: &Scope<'_>) -> Result<Val, EvaluationError> {
         match self {
             Self::Expression(program) => self.within_limits(give_or_explain(program, demand, "", input, scope)?),
             _ => self.evaluate(input, scope),
@@ -192,7 +199,7 @@ impl Template {
     }
 
     /// Evaluates on `input`. Also tells whether it is a text in which an expression gave `null`, as a mistyped name does.
-    pub fn evaluate_noting_null(&self, input: &Val, scope: &Scope<'_>) -> Result<(Val, bool), String> {
+    pub fn evaluate_noting_null(&self, input: &Val, scope: &Scope<'_>) -> Result<(Val, bool), EvaluationError> {
         let (value, has_null) = match self {
             Self::Text(pieces) => join(pieces, "", input, scope)?,
             other => (other.fill_in("", input, scope)?, false),
@@ -200,17 +207,18 @@ impl Template {
         Ok((self.within_limits(value)?, has_null))
     }
 
-    fn within_limits(&self, value: Val) -> Result<Val, String> {
+    fn within_limits(&self, value: Val) -> Result<Val, EvaluationError> {
         let is_large = value.bytes() > RESULT_BYTES_MAX && self.takes_large_data();
         let bytes_max = if is_large { LARGE_VALUE_BYTES_MAX } else { RESULT_BYTES_MAX };
         if value.depth() > VALUE_DEPTH_MAX || value.bytes() > bytes_max {
-            return Err(format!("the result is larger than {bytes_max} bytes or {VALUE_DEPTH_MAX} levels"));
+            let message = format!("the result is larger than {bytes_max} bytes or {VALUE_DEPTH_MAX} levels");
+            return Err(EvaluationError::Limit(message));
         }
         Ok(value)
     }
 
     /// `field` is the key of this value in the object around it, if there is one.
-    fn fill_in(&self, field: &str, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
+    fn fill_in(&self, field: &str, input: &Val, scope: &Scope<'_>) -> Result<Val, EvaluationError> {
         match self {
             Self::Literal(value) => Ok(value.clone()),
             Self::Expression(program) => give_or_explain(program, Demand::Any, field, input, scope),
@@ -223,19 +231,22 @@ impl Template {
                     items.iter().map(|item| item.fill_in(field, input, scope)).collect::<Result<Vec<_>, _>>()?;
                 Ok(Val::from_items(items))
             }
+            Self::Omissible(_, value) => value.fill_in(field, input, scope),
             Self::Object(members) => {
-                let members = members
-                    .iter()
-                    .map(|(key, value)| Ok((key.as_str(), value.fill_in(key, input, scope)?)))
-                    .collect::<Result<Vec<_>, String>>()?;
-                Ok(Val::from_members(members))
+                let mut filled = Vec::with_capacity(members.len());
+                for (key, value) in members {
+                    if !matches!(value, Self::Omissible(is_omitted, _) if give(is_omitted, input, scope)?.is_truthy()) {
+                        filled.push((key.as_str(), value.fill_in(key, input, scope)?));
+                    }
+                }
+                Ok(Val::from_members(filled))
             }
         }
     }
 }
 
 /// The text of `pieces`, and whether one of their expressions gave `null`.
-fn join(pieces: &[Piece], field: &str, input: &Val, scope: &Scope<'_>) -> Result<(Val, bool), String> {
+fn join(pieces: &[Piece], field: &str, input: &Val, scope: &Scope<'_>) -> Result<(Val, bool), EvaluationError> {
     let mut text = String::new();
     let mut has_null = false;
     for piece in pieces {
@@ -253,16 +264,27 @@ fn join(pieces: &[Piece], field: &str, input: &Val, scope: &Scope<'_>) -> Result
 }
 
 /// The output of an expression, or the placeholder of a secret. No expression can compute with a secret.
-pub(super) fn give(program: &Program, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
+pub(super) fn give(program: &Program, input: &Val, scope: &Scope<'_>) -> Result<Val, EvaluationError> {
     give_for(Demand::Any, program, input, scope)
 }
 
 /// As [`give`], for a place with this `demand`.
-pub(super) fn give_for(demand: Demand, program: &Program, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
-    match program.secret() {
-        Some(keys) => (scope.secret)(keys),
-        None => program.evaluate_for(demand, input, scope.variable, scope.now_ms),
+pub(super) fn give_for(
+    demand: Demand,
+    program: &Program,
+    input: &Val,
+    scope: &Scope<'_>,
+) -> Result<Val, EvaluationError> {
+    if let Some(keys) = program.secret() {
+        return (scope.secret)(keys).map_err(EvaluationError::Secret);
     }
+
+    let value = program.evaluate_for(demand, input, scope.variable, scope.now_ms)?;
+    if scope.has_rounded && program.is_strict && contains_rounded(&value) {
+        let message = explain(&Mistake::Rounded, &Lookups::of(|| ()), program.text(), input, scope.variable);
+        return Err(EvaluationError::Mistake(message));
+    }
+    Ok(value)
 }
 
 /// As [`give`]. An error about `null` names the paths with that value, and the `field`. A job can catch and send its errors,
@@ -273,17 +295,20 @@ fn give_or_explain(
     field: &str,
     input: &Val,
     scope: &Scope<'_>,
-) -> Result<Val, String> {
-    give_for(demand, program, input, scope).map_err(|mut message| {
+) -> Result<Val, EvaluationError> {
+    give_for(demand, program, input, scope).map_err(|error| {
+        // An error of jaq is only a text.
+        let mut message = error.to_string();
         if !program.is_exact || !message.starts_with("cannot ") || !message.contains("null") {
-            return message;
+            return error;
         }
+
         if !field.is_empty() {
             message = format!("{message} in the field `{field}`");
         }
         let paths = super::paths::read(program.text(), input, scope.variable);
         let nulls = paths.into_iter().filter(|(_, value)| matches!(value, Val::Null));
-        nulls.fold(message, |message, (path, _)| format!("{message}; `{path}` is null"))
+        EvaluationError::Raised(nulls.fold(message, |message, (path, _)| format!("{message}; `{path}` is null")))
     })
 }
 
@@ -320,13 +345,13 @@ fn is_reading(body: &str, names: Names<'_>) -> bool {
 }
 
 /// Splits a script at its expressions.
-pub(crate) fn split_script<'a>(text: &'a str, names: Names<'_>) -> Result<Vec<Part<'a>>, String> {
+pub(crate) fn split_script<'a>(text: &'a str, names: Names<'_>) -> Result<Vec<Part<'a>>, ExpressionError> {
     split(text, &|body| is_reading(body, names))
 }
 
 /// Splits a shell command at its expressions. A shell has no valid `${` followed by a space, but the command may contain
 /// a program of another language that has.
-pub(crate) fn split_command<'a>(text: &'a str, names: Names<'_>) -> Result<Vec<Part<'a>>, String> {
+pub(crate) fn split_command<'a>(text: &'a str, names: Names<'_>) -> Result<Vec<Part<'a>>, ExpressionError> {
     let is_jq = |body: &str| closing(body).is_some_and(|end| Program::compile(body[..end].trim(), names).is_ok());
     let reads_spaced = Semantics::of(names.interpreter).spaced_expressions_in_commands;
     let is_spaced = |body: &str| reads_spaced && body.starts_with(char::is_whitespace) && is_jq(body);
@@ -366,7 +391,7 @@ pub(crate) fn kept<'a>(parts: &[Part<'a>]) -> Vec<&'a str> {
 }
 
 /// Splits a text at every `${ … }` whose body is accepted. Braces in jq strings and comments are ignored.
-pub(crate) fn split<'a>(text: &'a str, accept: &dyn Fn(&str) -> bool) -> Result<Vec<Part<'a>>, String> {
+pub(crate) fn split<'a>(text: &'a str, accept: &dyn Fn(&str) -> bool) -> Result<Vec<Part<'a>>, ExpressionError> {
     let mut parts = Vec::new();
     let (mut done, mut from) = (0, 0);
     while let Some(start) = text[from..].find("${").map(|start| from + start) {
@@ -375,7 +400,8 @@ pub(crate) fn split<'a>(text: &'a str, accept: &dyn Fn(&str) -> bool) -> Result<
             from = start + 2;
             continue;
         }
-        let end = closing(body).ok_or_else(|| format!("`${{` without `}}` in `{}`", cut(text, 80)))?;
+        let end = closing(body)
+            .ok_or_else(|| ExpressionError::Unclosed { offset: start, excerpt: cut(text, 80).to_owned() })?;
         if start > done {
             parts.push(Part::Literal(&text[done..start]));
         }

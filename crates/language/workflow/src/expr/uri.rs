@@ -13,6 +13,7 @@ use fleet_semantics::Semantics;
 
 pub(super) use self::inserted::Address;
 use self::joined::Joined;
+use super::error::{EvaluationError, ExpressionError};
 use super::place::{Composition, Place};
 use super::template::{self, Part, Piece, Template, give, to_text};
 use super::val::Val;
@@ -42,7 +43,7 @@ pub enum UriPart {
 
 impl UriTemplate {
     /// Compiles a template, or text that contains `${ }`.
-    pub fn compile<'a>(text: &str, names: impl Into<Names<'a>>) -> Result<Self, String> {
+    pub fn compile<'a>(text: &str, names: impl Into<Names<'a>>) -> Result<Self, ExpressionError> {
         let names = names.into();
         if let Some(placed) = Self::compile_placed(text, names)? {
             return Ok(Self::Evaluated(placed));
@@ -60,10 +61,11 @@ impl UriTemplate {
         while let Some(start) = rest.find(['{', '}']) {
             let (literal, tail) = rest.split_at(start);
             let end = tail.find('}').filter(|_| tail.starts_with('{'));
-            let end = end.ok_or_else(|| format!("`{text}` has a brace without its other one"))?;
+            let offset = text.len() - tail.len();
+            let end = end.ok_or_else(|| ExpressionError::UnpairedBrace { offset, template: text.to_owned() })?;
             let name = &tail[1..end];
             if !is_variable(name) {
-                return Err(format!("`{{{name}}}` is not simple expansion: a name of letters, digits, _ and ."));
+                return Err(ExpressionError::NotSimpleExpansion(name.to_owned()));
             }
             if !literal.is_empty() {
                 parts.push(UriPart::Literal(literal.to_owned()));
@@ -84,7 +86,7 @@ impl UriTemplate {
     }
 
     /// The template that encodes the values of `text`, if it needs one.
-    fn compile_placed(text: &str, names: Names<'_>) -> Result<Option<Template>, String> {
+    fn compile_placed(text: &str, names: Names<'_>) -> Result<Option<Template>, ExpressionError> {
         let has_expressions = text.contains("${");
         if names.rules < ValueRules::Encoded || !has_expressions || expression_body(text).is_some() {
             return Template::compile_placed(text, names, Place::Address);
@@ -104,7 +106,7 @@ impl UriTemplate {
     }
 
     /// The URI for this input, in a job that is pinned to the version `interpreter`.
-    pub fn expand(&self, input: &Val, scope: &Scope<'_>, interpreter: u32) -> Result<String, String> {
+    pub fn expand(&self, input: &Val, scope: &Scope<'_>, interpreter: u32) -> Result<String, EvaluationError> {
         let mut address = Address::default();
         let is_checked = Semantics::of(interpreter).checked_addresses;
         match self {
@@ -154,10 +156,10 @@ impl UriTemplate {
     }
 }
 
-fn evaluated(template: &Template, input: &Val, scope: &Scope<'_>) -> Result<String, String> {
+fn evaluated(template: &Template, input: &Val, scope: &Scope<'_>) -> Result<String, EvaluationError> {
     match template.evaluate_for(Demand::Text, input, scope)? {
         Val::Str(uri) => Ok(uri.to_string()),
-        other => Err(format!("an endpoint must be text, not {}", other.kind())),
+        other => Err(EvaluationError::Misplaced(format!("an endpoint must be text, not {}", other.kind()))),
     }
 }
 
@@ -184,12 +186,14 @@ fn is_variable(name: &str) -> bool {
     !name.is_empty() && name.bytes().all(plain)
 }
 
-fn scalar(name: &str, input: &Val) -> Result<String, String> {
+fn scalar(name: &str, input: &Val) -> Result<String, EvaluationError> {
     match input.get(name) {
         None | Some(Val::Null) => Ok(String::new()),
         Some(Val::Str(text)) => Ok(text.to_string()),
         Some(value @ (Val::Arr(_) | Val::Obj(_))) => {
-            Err(format!("`{{{name}}}` of the endpoint must be text, a number or a boolean, not {}", value.kind()))
+            let kind = value.kind();
+            let message = format!("`{{{name}}}` of the endpoint must be text, a number or a boolean, not {kind}");
+            Err(EvaluationError::Misplaced(message))
         }
         Some(value) => Ok(value.to_json().to_string()),
     }

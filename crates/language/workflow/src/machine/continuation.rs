@@ -26,7 +26,7 @@ impl Machine {
     pub(super) fn skip_pause(&mut self, event: &Event) {
         match event {
             Event::Continued { at_ms, .. } => {
-                if self.open_reserve() {
+                if self.activate_unused_steps() {
                     self.renew_workflow_timeout();
                     self.renew_timeouts();
                     if self.has_rule(Rule::FollowsTimeBack) {

@@ -259,11 +259,11 @@ impl ResourcePart {
         };
         let (title, part) = match self {
             Self::OpenApiOperation { id } => {
-                let operation = crate::openapi::describe(resource, uri, id, interpreter);
+                let operation = crate::openapi::describe(resource, uri, id, interpreter).map_err(String::from);
                 ("OpenAPI document not usable", operation.and_then(|operation| data(serde_json::to_value(operation))))
             }
             Self::AsyncApiChannel(query) => {
-                let channel = asyncapi::describe(resource, query);
+                let channel = asyncapi::describe(resource, query).map_err(String::from);
                 ("AsyncAPI document not usable", channel.and_then(|channel| data(serde_json::to_value(channel))))
             }
             Self::Function => ("function not usable", super::foreign::read(resource)),

@@ -405,6 +405,7 @@ impl Machine {
         let workflow = Arc::clone(&self.workflow);
         let shaped = self.transform(None, &workflow.output, output, None).and_then(|output| {
             self.check_fit("output", &workflow.output, &output)?;
+            self.check_output_digits(&output)?;
             if !fits_json(&output, OUTPUT_BYTES_MAX) {
                 let detail = format!("the output has more than {OUTPUT_BYTES_MAX} bytes of JSON");
                 return Err(fault::runtime(detail));
@@ -430,6 +431,7 @@ impl Machine {
     fn with_input_advice(&self, mut error: ErrorObject) -> ErrorObject {
         let has_advice = Semantics::of(self.workflow.interpreter()).input_advice;
         let Some(detail) = error.detail.as_mut().filter(|_| has_advice) else { return error };
+        // The error may come from the journal, which stores only its text.
         let is_refused_input = error.instance.as_deref() == Some("/") && detail.starts_with("the input does not fit");
         if is_refused_input || detail.contains("cannot index [{\"specversion\"") {
             let input = self.state.raw_input.to_json();

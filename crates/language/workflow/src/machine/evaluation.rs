@@ -23,7 +23,8 @@ impl Machine {
     ) -> T {
         let variable = |name: &str| self.variable(id, output, name);
         let secret = |keys: &[String]| self.naming.name(keys);
-        work(&Scope { variable: &variable, secret: &secret, now_ms: self.clock_of(id) })
+        let has_rounded = self.state.has_rounded;
+        work(&Scope { variable: &variable, secret: &secret, now_ms: self.clock_of(id), has_rounded })
     }
 
     fn variable(&self, id: Option<ActivationId>, output: Option<&Val>, name: &str) -> Val {
@@ -61,6 +62,11 @@ impl Machine {
     /// Whether mistakes in expressions and commands fail the job.
     pub(super) fn is_strict(&self) -> bool {
         self.workflow.workflow().value_rules() == ValueRules::Strict
+    }
+
+    /// Whether it is strict, and its expressions are the author's own and not those for the steps of code.
+    pub(super) fn is_strict_file(&self) -> bool {
+        self.is_strict() && !self.workflow.workflow().has_code()
     }
 
     /// A variable defined by the task or an enclosing task; the innermost one wins. Functions and extensions cannot see

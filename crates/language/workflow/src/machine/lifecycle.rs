@@ -65,7 +65,7 @@ impl Machine {
             Attributes { id, source: source.to_owned(), type_name, time, subject: Some(job.to_string()) }.with(data)
         );
         match event {
-            Value::Object(members) => CloudEvent::new(members),
+            Value::Object(members) => Ok(CloudEvent::new(members)?),
             _ => Err("no event".to_owned()),
         }
     }

@@ -30,7 +30,7 @@ use crate::dsl::task::{Task as Definition, TaskKind, TaskList, Then, Timeout};
 use crate::dsl::{EvaluateMode, Workflow, collect_task};
 use crate::expr::place::{Composition, Place};
 use crate::expr::template::{ReadText, split_command, split_script};
-use crate::expr::{Names, Template, Val, ValueRules};
+use crate::expr::{ExpressionError, Names, Template, Val, ValueRules};
 use crate::hosts::NamedHosts;
 use crate::problem::Problem;
 use crate::validate::needs_of;
@@ -456,7 +456,7 @@ impl<'a> Builder<'a> {
         &mut self,
         stage: Stage,
         pointer: &str,
-        compile: impl FnOnce(Names<'_>) -> Result<T, String>,
+        compile: impl FnOnce(Names<'_>) -> Result<T, ExpressionError>,
     ) -> Option<T> {
         let variables = variables::names(stage, &self.locals);
         match compile(Names { variables: &variables, interpreter: self.workflow.interpreter, rules: self.rules }) {

@@ -1,15 +1,16 @@
-//! Warns of integers that have lost digits on their way into a job.
+//! Notices integers that have lost digits on their way into a job.
 //!
-//! Clients, triggers and tools parse JSON long before a job gets it. So the job checks the values, not their text.
+//! Clients, triggers and tools parse JSON long before a job gets it. So the job checks the values, not their text. Such a number is
+//! harmless as long as the job ignores it. A strict job fails if an expression or the job's output passes it on; others only warn.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::Machine;
-use super::event::Outcome;
+use super::event::{ErrorObject, Outcome};
 use super::state::ActivationId;
 use super::tasks::Kind;
-use crate::expr::{may_be_rounded, take_rounding};
+use super::{Machine, fault};
+use crate::expr::{Val, contains_rounded, may_be_rounded, take_rounding};
 
 /// Where such an integer came from.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -39,6 +40,7 @@ impl Machine {
         // The robot checks the text of a response, which is more exact.
         let is_http = |task: usize| matches!(self.workflow.tasks[task].kind, Kind::Http(_));
         if may_be_rounded(value) && self.activation(id).is_ok_and(|activation| !is_http(activation.task)) {
+            self.state.has_rounded = true;
             self.report(id, |report| report.rounded = Some(Rounded::Received));
         }
     }
@@ -48,6 +50,16 @@ impl Machine {
         if let Outcome::Ok(result) = outcome {
             self.warn_of_rounded_value(id, result);
         }
+    }
+
+    /// Refuses such a number in the `output` of a strict job.
+    pub(super) fn check_output_digits(&self, output: &Val) -> Result<(), ErrorObject> {
+        if self.state.has_rounded && self.is_strict() && contains_rounded(output) {
+            let detail = "the output has a number beyond 64 bits, which keeps only about 16 digits; \
+                          send such a number as text, or leave it out with `output.as`";
+            return Err(fault::runtime(detail));
+        }
+        Ok(())
     }
 
     /// Gives the first task the warning of an expression that no task has reported, such as the workflow's `output`.

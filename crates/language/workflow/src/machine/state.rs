@@ -11,7 +11,7 @@ use super::event::ErrorObject;
 use super::filter::Keys;
 use super::hold::Hold;
 use super::holdings::Holdings;
-use super::kept::Reserve;
+use super::kept::UnusedSteps;
 use super::plan::{BlockId, Flow, TaskId};
 use super::repetition::{Memory, Progress};
 use super::report::Report;
@@ -42,6 +42,9 @@ pub(super) struct State {
     /// Whether the job failed and its next attempt has not started yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_retried: bool,
+    /// Whether the job has received an integer that lost digits.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_rounded: bool,
     /// The latest time of any event.
     pub(super) now_ms: u64,
     /// The number of events applied.
@@ -74,9 +77,9 @@ pub(super) struct State {
     /// The sessions of tool servers that hold state, by the name of the server.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) sessions: BTreeMap<String, Session>,
-    /// The unused steps of the ended job that this one continues.
+    /// The unused steps of the ended job that this one continues. Snapshots store the name of this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) reserve: Option<Box<Reserve>>,
+    pub(super) reserve: Option<Box<UnusedSteps>>,
     /// The job's folder. No task reads this; it is here so that snapshots and retries keep it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) folder: Option<Box<fleet_journal::folder::FolderState>>,

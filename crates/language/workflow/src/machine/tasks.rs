@@ -13,6 +13,7 @@ pub(super) mod fork;
 pub(super) mod function;
 pub(super) mod grpc;
 pub(super) mod http;
+mod list;
 pub(super) mod listen;
 pub(super) mod log;
 pub(super) mod r#loop;
@@ -42,6 +43,7 @@ use self::fork::Fork;
 use self::function::Function;
 use self::grpc::Grpc;
 use self::http::Http;
+use self::list::List;
 use self::listen::{Each, Listen};
 use self::log::Log;
 use self::r#loop::For;
@@ -78,6 +80,7 @@ pub(super) enum Kind {
     Function(Box<Function>),
     Grpc(Box<Grpc>),
     Http(Box<Http>),
+    List(List),
     Listen(Box<Listen>),
     Log(Log),
     Mcp(Box<Mcp>),
@@ -119,6 +122,7 @@ impl Kind {
             TaskKind::Call(Call::Approval(call)) => {
                 approval::compile(builder, pointer, call).map(Box::new).map(Self::Approval)
             }
+            TaskKind::Call(Call::List(call)) => list::compile(builder, pointer, call).map(Self::List),
             TaskKind::Call(Call::Log(call)) => log::compile(builder, pointer, call).map(Self::Log),
             TaskKind::Call(Call::Tool(call)) => tool::compile(builder, pointer, call).map(Box::new).map(Self::Tool),
             TaskKind::Call(Call::Code(call)) => code::compile(builder, pointer, call).map(Self::Code),
@@ -167,6 +171,7 @@ impl Machine {
             Kind::Function(plan) => self.start_function(id, plan),
             Kind::Grpc(plan) => self.start_grpc(id, plan),
             Kind::Http(plan) => self.start_http(id, plan),
+            Kind::List(plan) => self.compute_list(id, plan),
             Kind::Listen(plan) => self.start_listen(id, plan),
             Kind::Log(plan) => self.start_log(id, plan),
             Kind::Mcp(plan) => self.start_mcp(id, plan),

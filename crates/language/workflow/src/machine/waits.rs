@@ -95,7 +95,9 @@ impl Machine {
             (Some(id), ..) if self.conversation(id).is_some() => self.turn_ended(id, outcome),
             (Some(id), Purpose::Resource, Outcome::Ok(part)) => self.resource_read(id, part),
             (Some(id), ..) => {
-                if !warnings.contains(&ProcessWarning::RoundedInteger) {
+                if warnings.contains(&ProcessWarning::RoundedInteger) {
+                    self.state.has_rounded = true;
+                } else {
                     self.warn_of_rounded_result(id, outcome);
                 }
                 self.effect_ended(id, outcome);
@@ -176,7 +178,7 @@ impl Machine {
             Kind::A2a(_) | Kind::Approval(_) | Kind::Child(_) | Kind::Emit(_) | Kind::Function(_) => Ok(()),
             Kind::Grpc(_) | Kind::Http(_) | Kind::Log(_) | Kind::Tool(_) | Kind::Code(_) | Kind::Step(_) => Ok(()),
             Kind::Do(_) | Kind::For(_) | Kind::Fork(_) | Kind::Listen(_) | Kind::Mcp(_) | Kind::Process(_) => Ok(()),
-            Kind::Raise(_) | Kind::Set(_) | Kind::Switch(_) | Kind::Try(_) | Kind::Wait(_) => Ok(()),
+            Kind::List(_) | Kind::Raise(_) | Kind::Set(_) | Kind::Switch(_) | Kind::Try(_) | Kind::Wait(_) => Ok(()),
         };
         if let Err(error) = goes_on {
             self.fault(id, error);

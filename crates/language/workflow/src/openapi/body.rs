@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 use super::describe::{Language, style};
 use super::document::Document;
 use super::source::{items, says, text};
-use super::{Body, Field, Notation, Parameter, Place};
+use super::{Body, DocumentError, Field, Notation, Parameter, Place};
 
 pub(super) const FORM: &str = "application/x-www-form-urlencoded";
 pub(super) const MULTIPART: &str = "multipart/form-data";
@@ -20,7 +20,7 @@ pub(super) fn is_json(media_type: &str) -> bool {
 }
 
 /// The best media type of a body that Fleet can write.
-fn media_type<'a>(offered: impl Iterator<Item = &'a str> + Clone, is_for_older: bool) -> Result<String, String> {
+fn media_type<'a>(offered: impl Iterator<Item = &'a str> + Clone, is_for_older: bool) -> Result<String, DocumentError> {
     let find = |fits: fn(&str) -> bool| offered.clone().find(|offer| fits(offer)).map(str::to_owned);
     let found = find(is_json).or_else(|| find(|offer| offer.starts_with(FORM)));
     let found = found.or_else(|| find(|offer| !offer.starts_with("multipart/") && !offer.contains('*')));
@@ -29,7 +29,7 @@ fn media_type<'a>(offered: impl Iterator<Item = &'a str> + Clone, is_for_older: 
     }
     match offered.clone().next() {
         Some(offer) if offer.starts_with("multipart/") => {
-            Err(format!("a body of {offer} cannot be sent in this version"))
+            Err(DocumentError::Unsupported(format!("a body of {offer} cannot be sent in this version")))
         }
         _ => Ok(JSON.to_owned()),
     }
@@ -41,7 +41,7 @@ pub(super) fn of_swagger(
     operation: &Value,
     parameters: &[Parameter],
     body: Option<Value>,
-) -> Result<Option<Body>, String> {
+) -> Result<Option<Body>, DocumentError> {
     let consumes = document.setting(operation, "consumes")?;
     let consumes = items(consumes.as_ref()).iter().filter_map(Value::as_str);
     if let Some(body) = body {
@@ -63,14 +63,16 @@ pub(super) fn of_swagger(
     let mut offered = consumes.filter(|offer| !is_json(offer)).peekable();
     let is_encoded = offered.peek().is_none() || offered.any(|offer| offer.starts_with(FORM));
     if document.is_for_older && !is_encoded {
-        return Err("a form of multipart/form-data cannot be sent in this version".to_owned());
+        return Err(DocumentError::Unsupported(
+            "a form of multipart/form-data cannot be sent in this version".to_owned(),
+        ));
     }
     let media_type = if is_encoded && (document.is_for_older || files.is_empty()) { FORM } else { MULTIPART };
     Ok(Some(Body { name: None, required: false, media_type: media_type.to_owned(), fields: Some(files) }))
 }
 
 /// The body of an operation in OpenAPI 3.
-pub(super) fn of(document: &Document<'_>, operation: &Value) -> Result<Option<Body>, String> {
+pub(super) fn of(document: &Document<'_>, operation: &Value) -> Result<Option<Body>, DocumentError> {
     let Some(body) = operation.get("requestBody") else { return Ok(None) };
     let body = document.follow(body)?;
     let empty = Map::new();
@@ -99,7 +101,12 @@ pub(super) fn is_multipart(media_type: &str) -> bool {
 }
 
 /// Adds the properties of a form's schema that are files.
-fn add_files(document: &Document<'_>, schema: &Value, depth: usize, fields: &mut Vec<Field>) -> Result<(), String> {
+fn add_files(
+    document: &Document<'_>,
+    schema: &Value,
+    depth: usize,
+    fields: &mut Vec<Field>,
+) -> Result<(), DocumentError> {
     let schema = document.follow(schema)?;
     for (name, property) in schema.get("properties").and_then(Value::as_object).into_iter().flatten() {
         let property = document.follow(property)?;
@@ -119,10 +126,13 @@ fn add_files(document: &Document<'_>, schema: &Value, depth: usize, fields: &mut
 }
 
 /// Adds what the document says about the encoding of a field.
-fn add_encoding(name: &str, encoding: &Value, fields: &mut Vec<Field>) -> Result<(), String> {
+fn add_encoding(name: &str, encoding: &Value, fields: &mut Vec<Field>) -> Result<(), DocumentError> {
     let states_style = ["style", "explode", "allowReserved"].iter().any(|key| encoding.get(key).is_some());
-    let notation = style(encoding, Place::Form, false)
-        .map_err(|style| format!("the style `{style}` of the field `{name}` cannot be written in this version"))?;
+    let notation = style(encoding, Place::Form, false).map_err(|style| {
+        DocumentError::Unsupported(format!(
+            "the style `{style}` of the field `{name}` cannot be written in this version"
+        ))
+    })?;
     let index = fields.iter().position(|field| field.name == name).unwrap_or(fields.len());
     if index == fields.len() {
         fields.push(Field::new(name));
@@ -137,7 +147,11 @@ fn add_encoding(name: &str, encoding: &Value, fields: &mut Vec<Field>) -> Result
 }
 
 /// The value of the header `Accept`: JSON if a successful response can be JSON, otherwise all its media types.
-pub(super) fn accept(document: &Document<'_>, operation: &Value, language: Language) -> Result<Option<String>, String> {
+pub(super) fn accept(
+    document: &Document<'_>,
+    operation: &Value,
+    language: Language,
+) -> Result<Option<String>, DocumentError> {
     let mut offered: Vec<String> = Vec::new();
     if language == Language::Swagger {
         let produces = document.setting(operation, "produces")?;

@@ -10,7 +10,7 @@ use super::document::{Document, Members, json_of, parse};
 use super::server::Server;
 use super::source::{items, says, text};
 use super::style::plain;
-use super::{Body, Notation, Operation, Parameter, Place};
+use super::{Body, DocumentError, Notation, Operation, Parameter, Place};
 use crate::dsl::suggest::suggestion;
 use crate::json_text::JsonText;
 
@@ -39,15 +39,16 @@ pub(super) struct Found<'a> {
 ///
 /// # Errors
 /// The problem of the document or the operation.
-pub fn describe(document: &[u8], document_uri: &str, id: &str, interpreter: u32) -> Result<Operation, String> {
+pub fn describe(document: &[u8], document_uri: &str, id: &str, interpreter: u32) -> Result<Operation, DocumentError> {
     let json = json_of(document)?;
     let document = Document::read(&json, interpreter)?;
     let is_for_older = document.is_for_older;
-    let version = |key: &str| Ok::<_, String>(document.root().parsed(key)?.as_ref().map(plain).unwrap_or_default());
+    let version =
+        |key: &str| Ok::<_, DocumentError>(document.root().parsed(key)?.as_ref().map(plain).unwrap_or_default());
     let language = match (version("swagger")?.as_str(), version("openapi")?.as_str()) {
         ("2.0" | "2", _) => Language::Swagger,
         (_, openapi) if openapi.starts_with("3.") => Language::OpenApi,
-        _ => return Err("it is neither Swagger 2.0 nor OpenAPI 3".to_owned()),
+        _ => return Err(DocumentError::Unsupported("it is neither Swagger 2.0 nor OpenAPI 3".to_owned())),
     };
     let found = find(&document, id)?;
     let server = Server::of(&document, &found, language, document_uri)?;
@@ -71,7 +72,7 @@ pub fn describe(document: &[u8], document_uri: &str, id: &str, interpreter: u32)
     })
 }
 
-fn find<'a>(document: &Document<'a>, id: &str) -> Result<Found<'a>, String> {
+fn find<'a>(document: &Document<'a>, id: &str) -> Result<Found<'a>, DocumentError> {
     #[derive(Deserialize)]
     struct Named<'a> {
         #[serde(borrow, rename = "operationId")]
@@ -79,7 +80,9 @@ fn find<'a>(document: &Document<'a>, id: &str) -> Result<Found<'a>, String> {
     }
     let name = |operation: JsonText<'a>| serde_json::from_str::<Named<'_>>(operation.get()).ok()?.id;
     let mut known = Vec::new();
-    for (path, item) in Members::of(document.root().get("paths").ok_or("it has no `paths`")?) {
+    let paths = document.root().get("paths");
+    let paths = paths.ok_or_else(|| DocumentError::Incomplete("it has no `paths`".to_owned()))?;
+    for (path, item) in Members::of(paths) {
         let item = Members::of(document.follow_raw(item)?);
         for method in METHODS {
             let Some(operation) = item.get(method) else { continue };
@@ -90,9 +93,8 @@ fn find<'a>(document: &Document<'a>, id: &str) -> Result<Found<'a>, String> {
             }
         }
     }
-    let hint = suggestion(id, known.iter().map(|name| &**name));
-    let hint = hint.map(|close| format!("; did you mean `{close}`?")).unwrap_or_default();
-    Err(format!("it has no operation `{id}`{hint}"))
+    let similar = suggestion(id, known.iter().map(|name| &**name)).map(|close| close.to_string());
+    Err(DocumentError::NotFound { what: "operation", name: id.to_owned(), similar })
 }
 
 /// The parameters of an operation and its path, and separately the body, which Swagger lists among them.
@@ -100,14 +102,15 @@ fn parameters(
     document: &Document<'_>,
     found: &Found<'_>,
     language: Language,
-) -> Result<(Vec<Parameter>, Option<Value>), String> {
+) -> Result<(Vec<Parameter>, Option<Value>), DocumentError> {
     let mut known: Vec<Parameter> = Vec::new();
     let mut body = None;
     // Parameters of the operation override equal ones of the path.
     for list in [found.operation.get("parameters").cloned(), found.item.parsed("parameters")?] {
         for parameter in items(list.as_ref()) {
             let parameter = document.follow(parameter)?;
-            let name = text(&parameter, "name").ok_or("it has a parameter without a name")?;
+            let name = text(&parameter, "name")
+                .ok_or_else(|| DocumentError::Incomplete("it has a parameter without a name".to_owned()))?;
             let place = match text(&parameter, "in") {
                 Some("header") if NO_PARAMETERS.contains(&name.to_ascii_lowercase().as_str()) => continue,
                 Some("formData") => Place::Form,
@@ -115,7 +118,9 @@ fn parameters(
                     body = body.or(Some(parameter.into_owned()));
                     continue;
                 }
-                place => place_of(place).ok_or_else(|| format!("the parameter `{name}` is at no known place"))?,
+                place => place_of(place).ok_or_else(|| {
+                    DocumentError::Unsupported(format!("the parameter `{name}` is at no known place"))
+                })?,
             };
             if known.iter().any(|known| known.name == name && known.place == place) {
                 continue;
@@ -123,7 +128,9 @@ fn parameters(
             let notation = match language {
                 Language::Swagger => collection_format(&parameter),
                 Language::OpenApi => style(&parameter, place, document.is_for_older).map_err(|style| {
-                    format!("the style `{style}` of the parameter `{name}` cannot be written in this version")
+                    DocumentError::Unsupported(format!(
+                        "the style `{style}` of the parameter `{name}` cannot be written in this version"
+                    ))
                 })?,
             };
             known.push(Parameter {
@@ -154,7 +161,7 @@ fn add_keys(
     operation: &Value,
     language: Language,
     parameters: &mut Vec<Parameter>,
-) -> Result<(), String> {
+) -> Result<(), DocumentError> {
     let schemes = match language {
         Language::Swagger => "securityDefinitions",
         Language::OpenApi => "components/securitySchemes",

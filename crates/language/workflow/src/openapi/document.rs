@@ -7,7 +7,7 @@ use fleet_semantics::Semantics;
 use serde_json::Value;
 
 use super::source::{REFERENCES_MAX, text};
-use super::yaml;
+use super::{DocumentError, yaml};
 use crate::expr::uri::decode;
 use crate::json_text::JsonText;
 
@@ -15,12 +15,12 @@ use crate::json_text::JsonText;
 const PART_BYTES_MAX: usize = 4 << 20;
 
 /// The text of a document as JSON. The content decides whether it is JSON or YAML.
-pub(super) fn json_of(document: &[u8]) -> Result<Cow<'_, str>, String> {
-    let text = std::str::from_utf8(document).map_err(|_| "it is not UTF-8 text".to_owned())?;
+pub(super) fn json_of(document: &[u8]) -> Result<Cow<'_, str>, DocumentError> {
+    let text = std::str::from_utf8(document).map_err(|_| DocumentError::NotText)?;
     let text = text.trim_start_matches('\u{feff}').trim_start();
     let first = text.strip_prefix('{').map(str::trim_start);
     let is_json = first.is_some_and(|first| first.is_empty() || first.starts_with(['"', '}']));
-    if is_json { Ok(Cow::Borrowed(text)) } else { yaml::to_json(text).map(Cow::Owned) }
+    if is_json { Ok(Cow::Borrowed(text)) } else { yaml::to_json(text).map(Cow::Owned).map_err(DocumentError::NotYaml) }
 }
 
 /// An object whose values are not parsed, in the order of the document.
@@ -37,7 +37,7 @@ impl<'a> Members<'a> {
     }
 
     /// The parsed value of a member.
-    pub(super) fn parsed(&self, key: &str) -> Result<Option<Value>, String> {
+    pub(super) fn parsed(&self, key: &str) -> Result<Option<Value>, DocumentError> {
         self.get(key).map(parse).transpose()
     }
 }
@@ -60,8 +60,8 @@ pub(super) struct Document<'a> {
 
 impl<'a> Document<'a> {
     /// Reads a document from its JSON text, for a job that is pinned to the version `interpreter`.
-    pub(super) fn read(json: &'a str, interpreter: u32) -> Result<Self, String> {
-        let root = JsonText::new(json).map_err(|error| format!("it is not valid JSON: {error}"))?;
+    pub(super) fn read(json: &'a str, interpreter: u32) -> Result<Self, DocumentError> {
+        let root = JsonText::new(json).map_err(|error| DocumentError::NotJson(error.to_string()))?;
         Ok(Self { root: Members::of(root), is_for_older: !Semantics::of(interpreter).openapi_formats })
     }
 
@@ -71,7 +71,7 @@ impl<'a> Document<'a> {
     }
 
     /// A member of `operation`, or that of the document's root if the operation does not override it.
-    pub(super) fn setting(&self, operation: &Value, key: &str) -> Result<Option<Value>, String> {
+    pub(super) fn setting(&self, operation: &Value, key: &str) -> Result<Option<Value>, DocumentError> {
         match operation.get(key) {
             Some(own) => Ok(Some(own.clone())),
             None => self.root.parsed(key),
@@ -79,7 +79,7 @@ impl<'a> Document<'a> {
     }
 
     /// Follows the `$ref` of a value, if it has one. References to other documents are not supported.
-    pub(super) fn follow<'v>(&self, value: &'v Value) -> Result<Cow<'v, Value>, String> {
+    pub(super) fn follow<'v>(&self, value: &'v Value) -> Result<Cow<'v, Value>, DocumentError> {
         match text(value, "$ref") {
             Some(reference) => parse(self.follow_raw(self.find(reference)?)?).map(Cow::Owned),
             None => Ok(Cow::Borrowed(value)),
@@ -87,18 +87,18 @@ impl<'a> Document<'a> {
     }
 
     /// As [`Self::follow`], for a value that is not parsed.
-    pub(super) fn follow_raw(&self, mut value: JsonText<'a>) -> Result<JsonText<'a>, String> {
+    pub(super) fn follow_raw(&self, mut value: JsonText<'a>) -> Result<JsonText<'a>, DocumentError> {
         for _ in 0..REFERENCES_MAX {
             let Some(reference) = Members::of(value).get("$ref") else { return Ok(value) };
             value = self.find(parse(reference)?.as_str().unwrap_or_default())?;
         }
-        Err("its references go round in a circle".to_owned())
+        Err(DocumentError::CircularReferences)
     }
 
-    fn find(&self, reference: &str) -> Result<JsonText<'a>, String> {
+    fn find(&self, reference: &str) -> Result<JsonText<'a>, DocumentError> {
         let found =
             reference.strip_prefix("#/").and_then(|pointer| self.at(pointer).or_else(|| self.at(&decode(pointer))));
-        found.ok_or_else(|| format!("it refers to `{reference}`, which is not in the document"))
+        found.ok_or_else(|| DocumentError::DanglingReference(reference.to_owned()))
     }
 
     /// The value at a JSON pointer without its first slash.
@@ -113,9 +113,9 @@ impl<'a> Document<'a> {
 }
 
 /// Parses a part of a document.
-pub(super) fn parse(part: JsonText<'_>) -> Result<Value, String> {
+pub(super) fn parse(part: JsonText<'_>) -> Result<Value, DocumentError> {
     if part.get().len() > PART_BYTES_MAX {
-        return Err(format!("a part of it that the operation needs has more than {PART_BYTES_MAX} bytes"));
+        return Err(DocumentError::PartTooLarge(PART_BYTES_MAX));
     }
-    serde_json::from_str(part.get()).map_err(|error| format!("it is not valid JSON: {error}"))
+    serde_json::from_str(part.get()).map_err(|error| DocumentError::NotJson(error.to_string()))
 }

@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 use super::body::{FORM, is_json, is_multipart};
 use super::fill::fill;
 use super::style::{Encode, encoded};
-use super::{Body, Field, Notation, Operation, Parameter, Place, form};
+use super::{Body, Field, Notation, Operation, Parameter, Place, RequestError, form};
 
 /// A request without its authentication.
 #[derive(Clone, Debug, PartialEq)]
@@ -33,9 +33,9 @@ struct Arguments<'a> {
 }
 
 impl<'a> Arguments<'a> {
-    fn get(&self, name: &str, is_required: bool) -> Result<Option<&'a Value>, String> {
+    fn get(&self, name: &str, is_required: bool) -> Result<Option<&'a Value>, RequestError> {
         match self.values.get(name).filter(|value| !value.is_null()) {
-            None if is_required => Err(format!("the operation needs the parameter `{name}`")),
+            None if is_required => Err(RequestError::Missing(name.to_owned())),
             value => Ok(value),
         }
     }
@@ -45,8 +45,8 @@ impl<'a> Arguments<'a> {
         self.mark.is_some_and(|mark| value.to_string().contains(mark))
     }
 
-    fn refuse_secret(&self, value: &Value, place: &str) -> Result<(), String> {
-        if self.is_secret(value) { Err(format!("a secret cannot be sent in {place}")) } else { Ok(()) }
+    fn refuse_secret(&self, value: &Value, place: &'static str) -> Result<(), RequestError> {
+        if self.is_secret(value) { Err(RequestError::MisplacedSecret(place)) } else { Ok(()) }
     }
 }
 
@@ -56,7 +56,7 @@ impl Operation {
     ///
     /// # Errors
     /// A parameter that is missing or unknown, or a secret at a place that cannot contain one.
-    pub fn request(&self, arguments: &Map<String, Value>, mark: Option<char>) -> Result<Request, String> {
+    pub fn request(&self, arguments: &Map<String, Value>, mark: Option<char>) -> Result<Request, RequestError> {
         self.check_names(arguments)?;
         let uri = match &self.server {
             Some(server) => server.uri(arguments)?,
@@ -70,7 +70,7 @@ impl Operation {
             let Some(value) = arguments.get(&parameter.name, parameter.required)? else { continue };
             let is_secret = arguments.is_secret(value);
             if is_secret && (!value.is_string() || parameter.notation == Notation::Json) {
-                return Err(format!("the secret in the parameter `{}` must be its whole value", parameter.name));
+                return Err(RequestError::NestedSecret(parameter.name.clone()));
             }
             let encode: Encode = if is_secret { str::to_owned } else { parameter.encoding() };
             match parameter.place {
@@ -101,26 +101,28 @@ impl Operation {
         Ok(Request { method: self.method.clone(), uri: filled, query: secrets, headers, body })
     }
 
-    fn check_names(&self, arguments: &Map<String, Value>) -> Result<(), String> {
+    fn check_names(&self, arguments: &Map<String, Value>) -> Result<(), RequestError> {
         let body = self.body.iter().filter_map(|body| body.name.as_deref());
         let variables = self.server.iter().flat_map(|server| &server.variables).map(|variable| variable.name.as_str());
         let names = self.parameters.iter().map(|parameter| parameter.name.as_str());
         let known: Vec<&str> = names.chain(body).chain(variables).collect();
         match arguments.keys().find(|name| !known.contains(&name.as_str())) {
-            Some(name) if known.is_empty() => Err(format!("the operation has no parameters, so no `{name}`")),
-            Some(name) => Err(format!("the operation has no parameter `{name}`; it has {}", known.join(", "))),
+            Some(name) if known.is_empty() => Err(RequestError::Unexpected(name.clone())),
+            Some(name) => {
+                Err(RequestError::Unknown { name: name.clone(), known: known.into_iter().map(str::to_owned).collect() })
+            }
             None => Ok(()),
         }
     }
 }
 
 /// Refuses path parameters that are empty, `.` or `..`, because they would select a different operation.
-fn check_segments(uri: &str, filled: &str) -> Result<(), String> {
+fn check_segments(uri: &str, filled: &str) -> Result<(), RequestError> {
     // Values are encoded, so both URIs have the same number of segments.
     let ends = ['/', '?', '#'];
     let mut segments = uri.split(ends).zip(filled.split(ends));
     match segments.find(|(place, value)| place != value && matches!(*value, "" | "." | "..")) {
-        Some((place, value)) => Err(format!("`{value}` cannot stand for `{place}` in a path: it leads somewhere else")),
+        Some((place, value)) => Err(RequestError::OtherPath { segment: place.to_owned(), value: value.to_owned() }),
         None => Ok(()),
     }
 }
@@ -131,7 +133,7 @@ impl Body {
         &self,
         arguments: Arguments<'_>,
         form: &[(&Parameter, &Value)],
-    ) -> Result<Option<(Value, String)>, String> {
+    ) -> Result<Option<(Value, String)>, RequestError> {
         let fields = self.fields.as_deref().unwrap_or_default();
         let is_multipart = is_multipart(&self.media_type);
         let Some(name) = &self.name else {
@@ -149,7 +151,7 @@ impl Body {
         let Some(value) = arguments.get(name, self.required)? else { return Ok(None) };
         let body = match value {
             Value::Object(members) if is_multipart => return multipart(arguments, members.iter(), fields).map(Some),
-            _ if is_multipart => return Err(format!("`{name}` is a form: it must be an object")),
+            _ if is_multipart => return Err(RequestError::FormWithoutObject(name.clone())),
             // A text sent as JSON needs its quotes.
             Value::String(_) if is_json(&self.media_type) => {
                 arguments.refuse_secret(value, "a body that is a JSON string")?;
@@ -183,7 +185,7 @@ fn multipart<'a>(
     arguments: Arguments<'_>,
     values: impl Iterator<Item = (&'a String, &'a Value)> + Clone,
     fields: &[Field],
-) -> Result<(Value, String), String> {
+) -> Result<(Value, String), RequestError> {
     let mut structured = values.clone().filter(|(_, value)| !value.is_string());
     structured.try_for_each(|(_, value)| arguments.refuse_secret(value, "an array or object of a form"))?;
     let (body, media_type) = form::multipart(values, fields);

@@ -5,6 +5,7 @@ use serde_json::{Map, Value};
 
 use super::describe::{Found, Language};
 use super::document::Document;
+use super::error::{DocumentError, VariableError};
 use super::fill::fill;
 use super::source::{items, text};
 use super::style::plain;
@@ -43,8 +44,10 @@ impl Server {
         found: &Found<'_>,
         language: Language,
         document_uri: &str,
-    ) -> Result<Self, String> {
-        let (scheme, rest) = document_uri.split_once("://").ok_or("it was read at an address without a scheme")?;
+    ) -> Result<Self, DocumentError> {
+        let (scheme, rest) = document_uri
+            .split_once("://")
+            .ok_or_else(|| DocumentError::Unsupported("it was read at an address without a scheme".to_owned()))?;
         let rest = &rest[..rest.find(['?', '#']).unwrap_or(rest.len())];
         let (authority, folder) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
         let authority = authority.rsplit('@').next().unwrap_or_default();
@@ -57,7 +60,7 @@ impl Server {
     }
 
     /// The URI of the operation, in which only path parameters are missing.
-    pub(super) fn uri(&self, arguments: &Map<String, Value>) -> Result<String, String> {
+    pub(super) fn uri(&self, arguments: &Map<String, Value>) -> Result<String, VariableError> {
         let values = self.variables.iter().map(|variable| variable.value(arguments.get(&variable.name)));
         let values = values.collect::<Result<Vec<String>, _>>()?;
         let url = fill(&self.url, |name| {
@@ -69,35 +72,37 @@ impl Server {
 }
 
 impl Variable {
-    fn value(&self, given: Option<&Value>) -> Result<String, String> {
+    fn value(&self, given: Option<&Value>) -> Result<String, VariableError> {
         let Some(value) = given.filter(|value| !value.is_null()).map(plain) else { return Ok(self.default.clone()) };
         if value == self.default || self.values.contains(&value) {
             return Ok(value);
         }
         let Self { name, values, .. } = self;
         if !values.is_empty() {
-            return Err(format!(
-                "`{value}` is not a value of the server variable `{name}`; it can be {}",
-                values.join(", ")
-            ));
+            return Err(VariableError::NotOffered { name: name.clone(), value, offered: values.clone() });
         }
         // Other characters could select another host or another API.
         let is_safe = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.' | b'_' | b'~' | b':');
         if value.bytes().all(is_safe) && value.contains(|part: char| part.is_ascii_alphanumeric()) {
             return Ok(value);
         }
-        Err(format!("`{value}` cannot be the server variable `{name}`: use letters, digits and `-._~:`"))
+        Err(VariableError::Unsafe { name: name.clone(), value })
     }
 }
 
-fn swagger_url(document: &Document<'_>, operation: &Value, scheme: &str, authority: &str) -> Result<String, String> {
+fn swagger_url(
+    document: &Document<'_>,
+    operation: &Value,
+    scheme: &str,
+    authority: &str,
+) -> Result<String, DocumentError> {
     let schemes = document.setting(operation, "schemes")?;
     let schemes: Vec<&str> = items(schemes.as_ref()).iter().filter_map(Value::as_str).collect();
     let preferred = [scheme, "https", "http"].into_iter().find(|scheme| schemes.contains(scheme));
     let scheme = match preferred {
         Some(preferred) => preferred,
         None if schemes.is_empty() => scheme,
-        None => return Err(format!("the API speaks {}, not HTTP", schemes.join(", "))),
+        None => return Err(DocumentError::Unsupported(format!("the API speaks {}, not HTTP", schemes.join(", ")))),
     };
     let (host, base) = (document.root().parsed("host")?, document.root().parsed("basePath")?);
     let host = host.as_ref().and_then(Value::as_str).unwrap_or(authority);
@@ -106,7 +111,7 @@ fn swagger_url(document: &Document<'_>, operation: &Value, scheme: &str, authori
 }
 
 /// The URL of the first server of the operation, its path or the document, and its variables.
-fn first_server(document: &Document<'_>, found: &Found<'_>) -> Result<(String, Vec<Variable>), String> {
+fn first_server(document: &Document<'_>, found: &Found<'_>) -> Result<(String, Vec<Variable>), DocumentError> {
     let lists =
         [found.operation.get("servers").cloned(), found.item.parsed("servers")?, document.root().parsed("servers")?];
     let first = lists.iter().find_map(|list| items(list.as_ref()).first());

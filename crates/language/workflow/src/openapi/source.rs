@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::DocumentError;
 use crate::expr::uri::decode;
 use crate::source;
 
@@ -15,16 +16,16 @@ pub(crate) struct Source(Value);
 
 impl Source {
     /// Reads JSON or YAML.
-    pub(crate) fn read(bytes: &[u8]) -> Result<Self, String> {
+    pub(crate) fn read(bytes: &[u8]) -> Result<Self, DocumentError> {
         if bytes.len() > BYTES_MAX {
-            return Err(format!("it has more than {BYTES_MAX} bytes"));
+            return Err(DocumentError::TooLarge(BYTES_MAX));
         }
         // Fast path for JSON: documents are large, and line numbers are not needed.
         if let Ok(value) = serde_json::from_slice(bytes) {
             return Ok(Self(value));
         }
         let tree = source::parse(bytes);
-        let tree = tree.map_err(|error| format!("line {}: {}", error.position.line, error.message))?;
+        let tree = tree.map_err(|error| DocumentError::Syntax { line: error.position.line, message: error.message })?;
         Ok(Self(tree.root.to_value()))
     }
 
@@ -39,15 +40,15 @@ impl Source {
     }
 
     /// Follows the `$ref` of a value, if it has one. References to other documents are not supported.
-    pub(crate) fn follow<'a>(&'a self, mut value: &'a Value) -> Result<&'a Value, String> {
+    pub(crate) fn follow<'a>(&'a self, mut value: &'a Value) -> Result<&'a Value, DocumentError> {
         for _ in 0..REFERENCES_MAX {
             let Some(reference) = value.get("$ref").and_then(Value::as_str) else { return Ok(value) };
             let pointer = reference.strip_prefix('#');
             let found =
                 pointer.and_then(|pointer| self.0.pointer(pointer).or_else(|| self.0.pointer(&decode(pointer))));
-            value = found.ok_or_else(|| format!("it refers to `{reference}`, which is not in the document"))?;
+            value = found.ok_or_else(|| DocumentError::DanglingReference(reference.to_owned()))?;
         }
-        Err("its references go round in a circle".to_owned())
+        Err(DocumentError::CircularReferences)
     }
 }
 

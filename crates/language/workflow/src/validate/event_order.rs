@@ -107,7 +107,8 @@ fn pauses(task: &Task, listen: &Listen) -> bool {
 fn is_immediate(kind: &TaskKind) -> bool {
     matches!(
         kind,
-        TaskKind::Do(_)
+        TaskKind::Call(Call::List(_))
+            | TaskKind::Do(_)
             | TaskKind::For(_)
             | TaskKind::Fork(_)
             | TaskKind::Raise(_)

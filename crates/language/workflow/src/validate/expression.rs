@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::dsl::reader::{Component, Form, FoundExpression, Reader, Reference};
 use crate::expr::template::{Part, kept, split, split_command};
-use crate::expr::{Names, Program, Template, advice, syntax};
+use crate::expr::{ExpressionError, Names, Program, Template, advice, syntax};
 use crate::machine::variables::{self, Stage};
 use crate::problem::Severity;
 
@@ -14,7 +14,7 @@ type Key<'a> = (Form, &'a str, Stage, &'a [String], bool);
 /// The result of checking an expression, wherever it appears.
 struct CheckedExpression {
     /// The oldest interpreter version that knows all its functions.
-    compiled: Result<u32, String>,
+    compiled: Result<u32, ExpressionError>,
     secrets: SecretUse,
     notes: Vec<(Severity, String)>,
 }
@@ -65,9 +65,12 @@ pub(super) fn check(expressions: &[FoundExpression], reader: &mut Reader) {
         }
         match &checked.compiled {
             Ok(interpreter) => reader.raise_interpreter(*interpreter),
-            Err(why) => {
-                let why = why.strip_prefix("the expression is ").unwrap_or(why);
-                let hint = if why.contains("function") { hyphen_hint(found) } else { String::new() };
+            Err(error) => {
+                let why = match error {
+                    ExpressionError::Malformed(malformation) => malformation.to_string(),
+                    other => other.to_string(),
+                };
+                let hint = if error.concerns_function() { hyphen_hint(found) } else { String::new() };
                 reader.problem_at(found.pointer.clone(), found.position, format!("invalid expression: {why}{hint}"));
             }
         }

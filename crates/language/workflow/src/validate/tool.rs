@@ -16,7 +16,7 @@ use crate::dsl::reader::Reader;
 use crate::dsl::task::TaskKind;
 use crate::dsl::tools::{STANDARD_SERVERS, StandardTool, standard};
 use crate::dsl::{EvaluateMode, Workflow};
-use crate::problem::Severity;
+use crate::problem::{MissingArgument, Severity};
 use crate::source::{Content, Member, Node, Position, pointer_join};
 
 /// The compiled schemas of the arguments that were checked, by server, tool, name, and whether they allow expressions.
@@ -57,8 +57,8 @@ pub(super) fn check(root: &Node, spellings: &Spellings, workflow: &Workflow, rea
         };
         let required = required.filter(|name| !is_of_connection(name));
         for name in required.filter(|name| call.arguments.get(*name).is_none_or(Value::is_null)) {
-            let message = format!("`{}` needs the argument `{name}`; add it to `with`", tool.call());
-            reader.note(pointer_join(&task.pointer, "call"), position, Severity::Warning, message);
+            let missing = MissingArgument { call: tool.call(), name: name.to_owned() };
+            reader.note_missing_argument(pointer_join(&task.pointer, "call"), position, missing);
         }
         let Some(Content::Object(arguments)) = node.get("with").map(|with| &with.content) else { continue };
         for argument in arguments.iter().filter(|argument| !is_of_connection(&argument.key)) {
@@ -95,7 +95,7 @@ fn check_spellings(node: &Node, pointer: String, spellings: &Spellings, reader: 
     }
 }
 
-/// The mistake in an `argument` of `tool`. The value of an expression is unknown, and `null` means "not given".
+/// The mistake in an `argument` of `tool`. The value of an expression is unknown.
 fn mistake<'a>(
     tool: &'a StandardTool,
     argument: &'a Member,
@@ -110,6 +110,9 @@ fn mistake<'a>(
     };
     let value = argument.value.to_value();
     let is_expression = value.as_str().is_some_and(|text| text.contains("${"));
+    if value.is_null() && !connector::is_built_in(&tool.server) && !schema.to_string().contains(r#""null""#) {
+        return Some(format!("`{}` refuses null as `{name}`; give it a value, or remove it", tool.call()));
+    }
     if value.is_null() || mode == EvaluateMode::Loose || is_expression {
         return None;
     }

@@ -109,7 +109,7 @@ fn inputs() -> [Value; 4] {
 fn evaluate(program: &Program, input: &Value) -> Result<String, String> {
     begin_event();
     let variable = |name: &str| if name == "input" { Val::from(json!({"a": [1]})) } else { Val::Null };
-    program.evaluate(&Val::from(input), &variable, 1_700_000_000_000).map(|value| value.to_json().to_string())
+    Ok(program.evaluate(&Val::from(input), &variable, 1_700_000_000_000)?.to_json().to_string())
 }
 
 fn change(text: &str, edits: &[Edit]) -> String {
@@ -119,7 +119,7 @@ fn change(text: &str, edits: &[Edit]) -> String {
 fn judge(text: &str) -> Result<String, String> {
     let program = match Program::compile(text, &["input"]) {
         Ok(program) => program,
-        Err(why) => return Ok(format!("no program: {}", in_general(&why))),
+        Err(why) => return Ok(format!("no program: {}", in_general(&why.to_string()))),
     };
     let mut told = String::new();
     for input in inputs() {

@@ -12,7 +12,7 @@ fn evaluate(text: &str, input: &Val, interpreter: u32) -> Result<Value, String> 
     begin_event();
     let program =
         Program::compile(text, Names { variables: &[], interpreter, rules: fleet_workflow::expr::ValueRules::Pasted })?;
-    program.evaluate(input, &|_| Val::Null, 0).map(|value| value.to_json())
+    Ok(program.evaluate(input, &|_| Val::Null, 0)?.to_json())
 }
 
 #[test]
@@ -43,7 +43,7 @@ fn kept_patterns_have_their_own_flags() {
 #[test]
 fn large_value_may_be_a_part_of_an_object() {
     let input = Val::text("x".repeat(9_000_000));
-    let scope = Scope { variable: &|_| Val::Null, secret: &|_| Err(String::new()), now_ms: 0 };
+    let scope = Scope { variable: &|_| Val::Null, secret: &|_| Err(String::new()), now_ms: 0, has_rounded: false };
     for (interpreter, fits) in [(9, true), (8, false)] {
         let text = Template::compile_text(
             "${ . }",

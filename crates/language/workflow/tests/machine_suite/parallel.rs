@@ -78,7 +78,7 @@ fn retry_from_a_task_of_some_iteration_is_refused() {
         let run = run_timed(&tasks, &["status/404", "900"]);
         let input = json!({"paths": ["status/404", "900"], "note": "n"});
         let mut history = History::read(Machine::start(compile(&workflow(&tasks)), context(), &input), run.journal);
-        assert!(history.repeat_from("get").is_err_and(|reason| reason.contains("`--from failed-task`")));
+        assert!(history.repeat_from("get").is_err_and(|reason| reason.to_string().contains("`--from failed-task`")));
         assert_eq!(history.repeat_from("all"), Ok(()));
     }
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use fleet_workflow::machine::command::Command;
 use fleet_workflow::machine::effect::{Effect, OutputEncoding};
+use fleet_workflow::machine::event::Outcome;
 use fleet_workflow::machine::{CompiledWorkflow, INTERPRETER_VERSION};
 use serde_json::{Value, json};
 
@@ -52,6 +53,9 @@ fn mistake_fails_where_jq_goes_on() {
         ("[.items[1].price] | add", json!(null), &["`.price` is missing"]),
         (".price * 3", json!("202020"), &["a string and a number", "`tonumber`"]),
         (".price > 1000", json!(true), &["compares a string with a number", "`tonumber`"]),
+        (".price != 20", json!(true), &["compares a string with a number", "`tonumber`"]),
+        (r#".net == "100""#, json!(false), &["compares a number with a string"]),
+        (r#""TRUE" == true"#, json!(false), &["`tostring`"]),
         (".nte < 1000", json!(true), &["did you mean `.net`?"]),
         ("(.total += 1).total", json!(1), &["`.total` is missing"]),
         (r#""Dear \(.name)""#, json!("Dear null"), &["puts null into a text", r#"`(.name // "")`"#]),
@@ -63,6 +67,12 @@ fn mistake_fails_where_jq_goes_on() {
         ("try (.net + .tax) catch 0", json!(100), &["`.tax` is missing"]),
         ("(.tax > 1)? // 7", json!(7), &["`.tax` is missing"]),
         (r#""/w==" | @base64d"#, json!("\u{fffd}"), &["not text", "`saveTo`"]),
+        (
+            ".items | map({key: .id, value: 1}) | from_entries",
+            json!({"null": 1}),
+            &["null as a key", "`.id` is missing"],
+        ),
+        ("{net} | with_entries(.key = .Key)", json!({"null": 100}), &["null as a key"]),
         ("9223372036854775807 + 1", json!(9_223_372_036_854_775_808.0), &["beyond 64 bits"]),
     ] {
         let message = value_of(expression, &input, Author::Strict).expect_err(expression);
@@ -80,11 +90,13 @@ fn deliberate_use_of_null_keeps_working() {
         ("{id: .id}", json!({"id": null})),
         ("(.tax // 0) + 1", json!(1)),
         (".id == null", json!(true)),
+        (".text == 0", json!(false)),
         (r#"has("id")"#, json!(false)),
         (".old.note == .new.note", json!(true)),
         (".list + [1]", json!([1])),
         (".object + {a: 1}", json!({"a": 1})),
         ("[] | add", json!(null)),
+        ("[{key: 7, value: null}] | from_entries", json!({"7": null})),
         ("[null, [1]] | add", json!([1])),
         (".id | tojson", json!("null")),
         (r#"(.id | tostring) == "7""#, json!(false)),
@@ -100,6 +112,28 @@ fn deliberate_use_of_null_keeps_working() {
     ] {
         assert_eq!(value_of(expression, &input, Author::Strict), Ok(expected), "{expression}");
     }
+}
+
+#[test]
+fn rounded_number_fails_the_job_only_if_it_is_passed_on() {
+    let input: Value = r#"{"order": {"id": 123456789012345678901234, "net": 5}}"#.parse().unwrap();
+    for expression in [
+        ".order",
+        "{orders: [.order]}",
+        ".order | tojson",
+        "[.order] | as_table",
+        ".order.id == .order.id",
+        r#""\(.order)""#,
+    ] {
+        let message = value_of(expression, &input, Author::Strict).expect_err(expression);
+        assert!(message.contains("beyond 64 bits"), "{expression}: {message}");
+        assert!(value_of(expression, &input, Author::Lenient).is_ok(), "{expression}");
+    }
+    assert_eq!(value_of("{atoms: 6.02e23}", &input, Author::Strict), Ok(json!({"atoms": 6.02e23})));
+    assert_eq!(value_of(".order | {net}", &input, Author::Strict), Ok(json!({"net": 5})));
+
+    let message = result("- rest: {wait: {seconds: 1}}", &input, Author::Strict).unwrap_err();
+    assert!(message.contains("the output has a number beyond 64 bits"), "{message}");
 }
 
 #[test]
@@ -144,6 +178,33 @@ fn task_fails_for_a_value_that_its_place_cannot_mean() {
 
     let optional = call("endpoint: 'http://h/orders', query: {a: '${ .none }', b: '${ .customer // null }'}");
     assert!(result(&optional, &json!({"none": null}), Author::Strict).is_ok());
+}
+
+#[test]
+fn request_is_not_sent_without_a_part_or_with_unescaped_values() {
+    for (part, cause) in [
+        ("headers: {If-Match: '${ .tag }'}", "`.tag` is missing"),
+        ("body: '${ .ordr }'", "did you mean `.order`?"),
+        ("query: '${ {customer} }'", "`customer` in `query` is null"),
+        (r#"body: '{"id": "${ .order }"}'"#, "add the header `Content-Type`"),
+    ] {
+        let tasks = format!("- send: {{call: http, with: {{method: post, endpoint: 'http://shop/orders', {part}}}}}");
+        let message = result(&tasks, &json!({"order": "7"}), Author::Strict).expect_err(part);
+        assert!(message.contains(cause), "{message}");
+    }
+}
+
+#[test]
+fn only_values_and_empty_omit_the_argument_of_a_tool() {
+    let tasks = "- list: {call: files.list, with: {path: a, limit: '${ .max // empty }', offset: '${ .skip // empty }', \
+                 only: '${ .only | values }', recursive: '${ .deep | values }', \
+                 pattern: '${ .names[] | select(. == \"empty\") }'}}";
+    let echo = |effect: &Effect, _: &str| {
+        let Effect::Tool(request) = effect else { panic!("{effect:?}") };
+        Outcome::Ok(request.arguments.public().clone())
+    };
+    let sent = run(&compiled(tasks, Author::Strict), &json!({"skip": 2, "deep": false, "names": []}), echo).result();
+    assert_eq!(sent.unwrap(), json!({"path": "a", "offset": 2, "recursive": false, "pattern": null}));
 }
 
 #[test]

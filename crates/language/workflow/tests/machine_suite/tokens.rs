@@ -67,7 +67,7 @@ fn only_credentials_in_secret_settings_are_confidential() {
     let settled = |secret: &Value| {
         let Ok(Effect::Http(request)) = sealed.fill(|_| Some(secret)) else { panic!("a call") };
         let Some(Authentication::Token(token)) = request.authentication else { panic!("a token") };
-        token.settled().map(std::borrow::Cow::into_owned)
+        token.settled().map(std::borrow::Cow::into_owned).map_err(|error| error.to_string())
     };
     let settings = json!({"authority": "https://a", "client": {"id": "i", "secret": "${ s }"}, "scopes": ["read"]});
     let in_yaml = json!("authority: https://a\nclient: {id: i, secret: '${ s }'}\nscopes: [read]\n");

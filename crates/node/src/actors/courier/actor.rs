@@ -3,21 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use fleet_core::{BootInstant, Clock, GroupId, SiteName};
+use fleet_model::command::{Outcome, Refusal};
+use fleet_model::fsm::Event;
+use fleet_model::moves::outgoing::Lane;
+use fleet_model::moves::record::{PeerSite, Serial};
+use fleet_model::{jobs, moves};
+use fleet_replication::AppliedEntry;
+use fleet_store::StateReader;
 use futures_util::FutureExt;
 use futures_util::future::join_all;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use ractor_cluster::RactorMessage;
 use tokio::sync::broadcast;
 use tokio::task::{JoinHandle, JoinSet};
-
-use fleet_core::{BootInstant, Clock, GroupId, SiteName};
-use fleet_replication::AppliedEntry;
-use fleet_replication::command::{Outcome, Refusal};
-use fleet_replication::fsm::Event;
-use fleet_replication::outgoing::Lane;
-use fleet_store::StateReader;
-use fleet_store::record::{PeerSite, Serial};
-use fleet_store::state::{jobs, moves};
 use uuid::Uuid;
 
 use super::batch::ComposedBatch;

@@ -6,8 +6,9 @@
 use std::sync::Arc;
 
 use fleet_core::{Error, SiteName};
-use fleet_store::record::{Author, Authorship, Grant, GrantKind, Grantee, JobPrincipal, JobSpec};
-use fleet_store::state::grants;
+use fleet_model::accounts::grants;
+use fleet_model::accounts::record::{Grant, GrantKind, Grantee};
+use fleet_model::jobs::record::{Author, Authorship, JobPrincipal, JobSpec};
 use futures_util::future::BoxFuture;
 
 use super::server::read_state;

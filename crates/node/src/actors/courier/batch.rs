@@ -4,11 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_core::limits::{COURIER_BATCH_BYTES_MAX, COURIER_BATCH_ITEMS_MAX};
 use fleet_core::{Digest, GroupId, JobId};
-use fleet_replication::command::{Arriving, Moving};
-use fleet_replication::outgoing::{self, Lane};
-use fleet_store::record::{Content, Ending, PeerSite, Serial};
-use fleet_store::state::{jobs, moves};
-use fleet_store::{Error, StateRead};
+use fleet_model::jobs::record::Ending;
+use fleet_model::moves::command::{Arriving, Moving};
+use fleet_model::moves::outgoing;
+use fleet_model::moves::outgoing::Lane;
+use fleet_model::moves::record::{PeerSite, Serial};
+use fleet_model::{jobs, moves};
+use fleet_store::{Content, Error, StateRead};
 
 use super::scan_position::ScanPosition;
 use super::wire::{BatchReply, CourierBatch, MovedJob};
@@ -231,9 +233,13 @@ pub(super) fn has_definition(state: &impl StateRead, digest: Digest) -> Result<b
 #[cfg(test)]
 mod tests {
     use fleet_core::{NodeId, Timestamp};
+    use fleet_model::jobs::record::Job;
+    use fleet_model::jobs::tables::{JOB_INPUTS, JOB_SPECS, JOBS};
+    use fleet_model::moves::record::{Move, MoveWish, Outgoing, Verdict};
+    use fleet_model::moves::tables::{MOVES, OUTBOX, WISHES};
+    use fleet_model::site::record::{Leadership, Site};
+    use fleet_model::site::tables::SITE;
     use fleet_store::Store;
-    use fleet_store::record::{Job, Leadership, Move, MoveWish, Outgoing, Site, Verdict};
-    use fleet_store::state::tables::{JOB_INPUTS, JOB_SPECS, JOBS, MOVES, OUTBOX, SITE, WISHES};
 
     use super::*;
     use crate::test_spec::job_spec;

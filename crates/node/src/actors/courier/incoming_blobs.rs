@@ -104,8 +104,9 @@ impl IncomingBlobs {
 
 #[cfg(test)]
 mod tests {
+    use fleet_store::Payload;
+
     use super::*;
-    use fleet_store::record::Payload;
 
     fn part(content: &[u8], offset: usize, length: usize) -> Part {
         let bytes = Payload::from(content[offset..(offset + length).min(content.len())].to_vec());

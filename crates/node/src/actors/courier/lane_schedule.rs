@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use fleet_core::BootInstant;
 use fleet_core::timing::doubled;
-use fleet_store::record::Serial;
+use fleet_model::moves::record::Serial;
 
 /// Most batches in flight to one site.
 const BATCHES_MAX: u32 = 2;

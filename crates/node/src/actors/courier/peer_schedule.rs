@@ -4,7 +4,7 @@
 //! reports immediately.
 
 use fleet_core::BootInstant;
-use fleet_replication::outgoing::Lane;
+use fleet_model::moves::outgoing::Lane;
 
 use super::lane_schedule::{BatchResult, LaneSchedule};
 use super::scan_position::ScanPosition;

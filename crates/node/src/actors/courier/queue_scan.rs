@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use fleet_core::BootInstant;
 use fleet_core::limits::OUTBOX_JOBS_MAX;
-use fleet_replication::command::Moving;
-use fleet_store::record::JobState;
-use fleet_store::state::queue::QueuePlace;
-use fleet_store::state::{children, jobs, queue, queues};
+use fleet_model::jobs::queue::QueuePlace;
+use fleet_model::jobs::record::JobState;
+use fleet_model::jobs::{children, queue};
+use fleet_model::moves::command::Moving;
+use fleet_model::{jobs, queues};
 
 use crate::Error;
 use crate::decisions::routing::{own_robots, route, site_independent_needs};
@@ -130,7 +131,7 @@ pub fn find_moves(group: &dyn Group, known: &KnownSites, after: Option<QueuePlac
         // Jobs that returned, that a robot had, child jobs, and jobs with terms or requests stay.
         if row.generation > 0
             || row.attempt > 0
-            || fleet_store::state::chains::of(&reader, job).map_err(failed())?.is_some()
+            || fleet_model::jobs::chains::of(&reader, job).map_err(failed())?.is_some()
             || children::parent(&reader, job).map_err(failed())?.is_some()
             || queues::terms(&reader, job).map_err(failed())?.is_some()
         {

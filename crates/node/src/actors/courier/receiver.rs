@@ -3,15 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use futures_util::future::{OptionFuture, join, join_all};
-use parking_lot::{Mutex, MutexGuard};
-
 use fleet_core::limits::QUEUE_JOBS_MAX;
 use fleet_core::{Digest, Error, JobId};
-use fleet_replication::command::{Arriving, Moving, Outcome, Refusal, Report};
-use fleet_store::StateReader;
-use fleet_store::record::{Content, Ending, JobState, PeerSite, Serial, Verdict};
-use fleet_store::state::{jobs, moves};
+use fleet_model::command::{Outcome, Refusal};
+use fleet_model::jobs::record::{Ending, JobState};
+use fleet_model::moves::command::{Arriving, Moving, Report};
+use fleet_model::moves::record::{PeerSite, Serial, Verdict};
+use fleet_model::{jobs, moves};
+use fleet_store::{Content, StateReader};
+use futures_util::future::{OptionFuture, join, join_all};
+use parking_lot::{Mutex, MutexGuard};
 
 use super::admission::Admission;
 use super::batch::has_definition;

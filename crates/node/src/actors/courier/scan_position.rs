@@ -3,8 +3,8 @@
 //! A scan goes from the oldest row to the newest, batch by batch. It skips rows that the other site rejects; the next
 //! scan sends them again. So a rejected job does not block later ones.
 
-use fleet_replication::outgoing::Lane;
-use fleet_store::record::Serial;
+use fleet_model::moves::outgoing::Lane;
+use fleet_model::moves::record::Serial;
 
 /// Where the next batch starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,13 +4,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use futures_util::future::join_all;
-use metrics::{Gauge, counter, gauge};
-
 use fleet_core::limits::CHUNK_BYTES;
 use fleet_core::{BootInstant, Digest, Error, ErrorKind};
-use fleet_replication::command::Moving;
-use fleet_store::record::{Content, Payload, PeerSite, Serial};
+use fleet_model::moves::command::Moving;
+use fleet_model::moves::record::{PeerSite, Serial};
+use fleet_store::{Content, Payload};
+use futures_util::future::join_all;
+use metrics::{Gauge, counter, gauge};
 
 use super::batch::{ComposedBatch, Requests, compose};
 use super::lane_schedule::{BatchResult, JITTER_MAX};

@@ -4,17 +4,17 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fleet_store::record::JobPrincipal;
-use fleet_store::since;
+use fleet_core::limits::COURIER_BATCH_ITEMS_MAX;
+use fleet_core::{Error, ErrorKind, SiteName};
+use fleet_model::command::Outcome;
+use fleet_model::jobs::record::JobPrincipal;
+use fleet_model::moves::command::Moving;
+use fleet_model::moves::record::{PeerSite, Serial};
+use fleet_model::{jobs, moves, since};
+use fleet_store::Payload;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, try_join4};
 use parking_lot::{Mutex, MutexGuard};
-
-use fleet_core::limits::COURIER_BATCH_ITEMS_MAX;
-use fleet_core::{Error, ErrorKind, SiteName};
-use fleet_replication::command::{Moving, Outcome};
-use fleet_store::record::{Payload, PeerSite, Serial};
-use fleet_store::state::{jobs, moves};
 
 use super::admission::{Admission, FindAuthor};
 use super::incoming_blobs::{BlobProgress, IncomingBlobs};

@@ -2,8 +2,11 @@
 
 use fleet_core::encoding::Format;
 use fleet_core::{Digest, Error, ErrorKind, GroupId, JobId, Timestamp};
-use fleet_replication::command::{Report, Submission};
-use fleet_store::record::{Authorship, Content, JobPrincipal, Payload, Serial, Verdict};
+use fleet_model::jobs::command::Submission;
+use fleet_model::jobs::record::{Authorship, JobPrincipal};
+use fleet_model::moves::command::Report;
+use fleet_model::moves::record::{Serial, Verdict};
+use fleet_store::{Content, Payload};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 

@@ -4,25 +4,25 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use fleet_core::cache::Cache;
+use fleet_core::limits::OPEN_STEPS_WITHIN;
+use fleet_core::timing::{Timing, doubled};
+use fleet_core::{BootInstant, NodeId, SessionId};
+use fleet_model::jobs::command::{Next, Records};
+use fleet_model::jobs::record::{JournalRecord, StopCause};
+use fleet_model::members::record::NodeStanding;
+use fleet_model::{jobs, members, since, time};
+use fleet_replication::Solitude;
+use fleet_store::{Evidence, Payload};
 use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 use ractor_cluster::RactorMessage;
 use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, watch};
 use tokio::task::JoinHandle;
 
-use fleet_core::cache::Cache;
-use fleet_core::limits::OPEN_STEPS_WITHIN;
-use fleet_core::timing::{Timing, doubled};
-use fleet_core::{BootInstant, NodeId, SessionId};
-use fleet_replication::Solitude;
-use fleet_replication::command::{Next, Records};
-use fleet_store::record::{JournalRecord, NodeStanding, Payload, StopCause};
-use fleet_store::state::{jobs, members, time};
-use fleet_store::{Evidence, since};
-
-use super::jobs::Jobs;
-use super::jobs::Particulars;
-use super::link::{self, Link};
+use super::jobs::{Jobs, Particulars};
+use super::link;
+use super::link::Link;
 use super::lost_leases::LostLeases;
 use super::undelivered_journals::UndeliveredJournals;
 use crate::actors::scheduler::LinkServer;

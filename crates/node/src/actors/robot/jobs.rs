@@ -4,20 +4,20 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_core::{BootInstant, Digest, JobId, Timestamp};
+use fleet_model::jobs::command::Records;
+use fleet_model::jobs::record::StopCause;
+use fleet_store::Payload;
 use futures_util::FutureExt;
 use ractor::ActorRef;
 use tokio::sync::{mpsc, watch};
 use tracing::Instrument;
 
-use fleet_core::{BootInstant, Digest, JobId, Timestamp};
-use fleet_replication::command::Records;
-use fleet_store::record::{Payload, StopCause};
-
 use super::actor::RobotMessage;
 use super::open_steps::OpenSteps;
 use crate::decisions::session::{EndKind, HeldJob};
-use crate::execution::runner::{self, AssignedJob, Control, ExecutionDeps};
-use crate::execution::{Departure, UnacknowledgedBatch};
+use crate::execution::runner::{AssignedJob, Control, ExecutionDeps};
+use crate::execution::{Departure, UnacknowledgedBatch, runner};
 use crate::ports::Lease;
 use crate::robot_stream::Assignment;
 

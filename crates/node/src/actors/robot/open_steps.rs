@@ -4,8 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use fleet_replication::command::{Next, Records};
-use fleet_store::record::JournalMark;
+use fleet_model::jobs::command::{Next, Records};
+use fleet_model::jobs::record::JournalMark;
 
 /// The paths of the open steps.
 #[derive(Debug, Default)]

@@ -4,20 +4,22 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use fleet_core::timing::Timing;
+use fleet_core::{BootInstant, Clock, ErrorKind, JobId, NodeId, SessionId, Timestamp};
+use fleet_model::command::{Action, Outcome};
+use fleet_model::fsm::Event;
+use fleet_model::jobs::command;
+use fleet_model::jobs::command::Submission;
+use fleet_model::jobs::record::{Job, StopCause};
+use fleet_model::time::command::PatienceCommand;
+use fleet_model::{jobs, members};
+use fleet_replication::AppliedEntry;
 use futures_util::future::join_all;
 use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 use ractor_cluster::RactorMessage;
 use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, broadcast, mpsc, oneshot};
 use tokio::task::JoinHandle;
-
-use fleet_core::timing::Timing;
-use fleet_core::{BootInstant, Clock, ErrorKind, JobId, NodeId, SessionId, Timestamp};
-use fleet_replication::AppliedEntry;
-use fleet_replication::command::{self, Action, Outcome, PatienceCommand, Submission};
-use fleet_replication::fsm::Event;
-use fleet_store::record::{Job, StopCause};
-use fleet_store::state::{jobs, members};
 
 use super::leader_state::LeaderState;
 use super::robot_connections::{RobotConnections, WorkOrder};

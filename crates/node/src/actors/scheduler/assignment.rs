@@ -4,10 +4,9 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use fleet_core::{Digest, Error, ErrorKind, JobId, SessionId, Timestamp};
+use fleet_model::{jobs, schedules};
 use fleet_semantics::Semantics;
-use fleet_store::StateReader;
-use fleet_store::record::{Content, Payload};
-use fleet_store::state::{jobs, schedules};
+use fleet_store::{Content, Payload, StateReader};
 
 use crate::decisions::session::{HeldJob, LeaderTerm};
 use crate::ports::Group;
@@ -178,7 +177,7 @@ fn missing(job: JobId) -> Error {
 /// The simplest command that carries the `assignment` of a job with `spec`.
 fn assign_command(
     assignment: Box<Assignment>,
-    spec: &fleet_store::record::JobSpec,
+    spec: &fleet_model::jobs::record::JobSpec,
     scheduled_at: Option<Timestamp>,
 ) -> WorkCommand {
     let finish_within_ms = spec.finish_within_ms;

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, JobId, Timestamp};
-use fleet_replication::command::{Action, QueueCommand};
-use fleet_store::StateReader;
-use fleet_store::record::Content;
-use fleet_store::state::{jobs, queues};
+use fleet_model::command::Action;
+use fleet_model::queues::command::QueueCommand;
+use fleet_model::{jobs, queues};
+use fleet_store::{Content, StateReader};
 use ractor::ActorRef;
 
 use super::actor::{SchedulerMessage, SchedulerState};

@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
-use ractor::ActorRef;
-
 use fleet_core::BootInstant;
-use fleet_replication::command::Outcome;
+use fleet_model::command::Outcome;
+use ractor::ActorRef;
 
 use super::actor::{SchedulerMessage, SchedulerState, cast};
 use crate::Error;

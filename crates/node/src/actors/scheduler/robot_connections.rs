@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use tokio::sync::mpsc;
-
 use fleet_core::{NodeId, SessionId};
-use fleet_store::record::StopCause;
+use fleet_model::jobs::record::StopCause;
+use tokio::sync::mpsc;
 
 use crate::decisions::placement::tags_of_node;
 use crate::decisions::session::{HeartbeatResponse, HeldJob, LeaderTerm};

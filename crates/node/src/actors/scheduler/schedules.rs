@@ -10,17 +10,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_core::limits::{LISTENED_TYPES_MAX, SCHEDULED_JOBS_MAX, SCHEDULES_MAX};
+use fleet_core::{Clock, Timestamp};
+use fleet_model::command::{Action, Refusal};
+use fleet_model::events::EVERY_TYPE;
+use fleet_model::schedules::command::ScheduleCommand;
+use fleet_model::schedules::record::OccurrenceResult;
+use fleet_model::{events, jobs, schedules};
+use fleet_store::StateReader;
 use metrics::{counter, histogram};
 use tokio::sync::Notify;
 use tokio::task::{AbortHandle, JoinSet};
-
-use fleet_core::limits::{LISTENED_TYPES_MAX, SCHEDULED_JOBS_MAX, SCHEDULES_MAX};
-use fleet_core::{Clock, Timestamp};
-use fleet_replication::command::{Action, Refusal, ScheduleCommand};
-use fleet_store::StateReader;
-use fleet_store::record::OccurrenceResult;
-use fleet_store::state::events::EVERY_TYPE;
-use fleet_store::state::{events, jobs, schedules};
 
 use super::actor::SchedulerState;
 use crate::Error;

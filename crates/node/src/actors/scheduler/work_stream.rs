@@ -10,17 +10,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_core::limits::INLINE_BYTES_MAX;
+use fleet_core::{Error, ErrorKind, NodeId, SessionId};
+use fleet_model::command::{Action, Outcome, Refusal};
+use fleet_model::jobs;
+use fleet_model::jobs::command::{Next, Records};
+use fleet_model::jobs::record::JournalMark;
+use fleet_model::jobs::record::journal::standard_error;
+use fleet_store::{Content, Payload};
+use fleet_workflow::machine::event::ErrorObject;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use tokio::sync::{mpsc, oneshot};
-
-use fleet_core::limits::INLINE_BYTES_MAX;
-use fleet_core::{Error, ErrorKind, NodeId, SessionId};
-use fleet_replication::command::{Action, Next, Outcome, Records, Refusal};
-use fleet_store::record::journal::standard_error;
-use fleet_store::record::{Content, JournalMark, Payload};
-use fleet_store::state::jobs;
-use fleet_workflow::machine::event::ErrorObject;
 
 use super::actor::SchedulerMessage;
 use super::assignment::AssignmentLoader;

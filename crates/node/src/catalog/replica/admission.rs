@@ -2,8 +2,8 @@
 //!
 //! Invariant: an untrusted site never replaces or deletes a trusted workflow, and adds no unsigned version to its name.
 
-use fleet_core::{Error, SiteName, Timestamp};
-use fleet_store::record::{CatalogKey, WorkflowName};
+use fleet_core::{Error, SiteName, Timestamp, WorkflowName};
+use fleet_store::CatalogKey;
 
 use super::super::row::{Row, hash_of};
 use super::super::sums::short;

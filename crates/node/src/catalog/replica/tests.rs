@@ -6,15 +6,14 @@ use std::collections::BTreeMap;
 use fleet_core::limits::{
     CATALOG_BYTES_MAX, CATALOG_CLOCK_AHEAD_MAX, CATALOG_DELETION_RETENTION, CATALOG_DELETIONS_MAX, CATALOG_ENTRIES_MAX,
 };
-use fleet_core::{ErrorKind, NodeId, SiteName, Timestamp};
-use fleet_store::record::{
-    CatalogContent, CatalogEntry, CatalogKey, CatalogStamp, CatalogTime, SignedBy, WorkflowName,
-};
+use fleet_core::{ErrorKind, NodeId, SiteName, Timestamp, WorkflowName};
+use fleet_store::{CatalogContent, CatalogEntry, CatalogKey, CatalogStamp, CatalogTime, SignedBy};
 use proptest::prelude::{Strategy, prop, prop_assert_eq, proptest};
 
 use super::super::exchange::{DeferredRows, SyncRun, answer_compare, answer_exchange, compare};
 use super::super::message::{Answer, Request};
-use super::super::row::{self, Row};
+use super::super::row;
+use super::super::row::Row;
 use super::{EntryId, Replica};
 
 const NOON: Timestamp = Timestamp(1_800_000_000_000);

@@ -1,11 +1,8 @@
 //! Planning of this node's own writes.
 
 use fleet_core::limits::{CATALOG_BYTES_MAX, CATALOG_ENTRIES_MAX, CATALOG_ENTRY_BYTES_MAX};
-use fleet_core::{Digest, Error, ErrorKind, Timestamp};
-use fleet_store::CatalogChange;
-use fleet_store::record::{
-    CatalogContent, CatalogEntry, CatalogKey, CatalogStamp, CatalogTime, SignedBy, WorkflowName,
-};
+use fleet_core::{Digest, Error, ErrorKind, Timestamp, WorkflowName};
+use fleet_store::{CatalogChange, CatalogContent, CatalogEntry, CatalogKey, CatalogStamp, CatalogTime, SignedBy};
 
 use super::super::row::{Row, measure};
 use super::{CatalogSize, Kind, Replica, is_ahead};

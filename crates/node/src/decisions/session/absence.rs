@@ -15,13 +15,13 @@
 //!
 //! So when the job may be reassigned, at least the limit has passed since `s` on the robot's clock.
 //!
-//! [`Action::Rebind`]: fleet_replication::command::Action::Rebind
+//! [`Action::Rebind`]: fleet_model::command::Action::Rebind
 
 use std::time::Duration;
 
 use fleet_core::BootInstant;
 use fleet_core::timing::Timing;
-use fleet_store::record::Absence;
+use fleet_model::jobs::record::Absence;
 use serde::{Deserialize, Serialize};
 
 /// Number of steps in which an absence is committed.

@@ -6,11 +6,11 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, Fence, JobId, NodeId, SessionId};
-use fleet_store::record::{Absence, Patience};
+use fleet_model::jobs::record::Absence;
+use fleet_model::time::record::Patience;
+use serde::{Deserialize, Serialize};
 
 use super::absence::{AbsenceAction, AbsenceTimer, Finishing};
 use super::{HeartbeatResponse, HeldJob, LeaderTerm, LeaseDecision, LeaseHeartbeat};

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use fleet_store::record::StopCause;
+use fleet_model::jobs::record::StopCause;
 use tokio::sync::mpsc;
 
 use super::Control;

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use fleet_core::Timestamp;
 use fleet_effect_api::Stopper;
-use fleet_store::record::{ApprovalRequest, JournalMark};
+use fleet_model::approvals::record::ApprovalRequest;
+use fleet_model::jobs::record::JournalMark;
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::command::EffectPath;
 use fleet_workflow::machine::effect::Effect as EffectRequest;

@@ -5,15 +5,16 @@
 use std::time::Duration;
 
 use fleet_core::{Error, Timestamp};
+use fleet_model::jobs::record::cleanup::FORCED;
 use fleet_semantics::Semantics;
-use fleet_store::record::cleanup::FORCED;
 use fleet_workflow::machine::Listener;
 use fleet_workflow::machine::event::{CHILD_CANCELLED, Event, Outcome};
 
 use super::{Execution, ExitReason};
 use crate::execution::beside::beside;
 use crate::execution::children::ChildEnd;
-use crate::execution::delivery::{self, Reading};
+use crate::execution::delivery;
+use crate::execution::delivery::Reading;
 use crate::execution::state::NextInput;
 
 /// Retry interval for reading events.

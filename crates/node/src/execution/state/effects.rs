@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use fleet_core::Timestamp;
 use fleet_core::limits::OWN_JOURNAL_BYTES_MAX;
-use fleet_store::record::StopCause;
+use fleet_model::jobs::record::StopCause;
 use fleet_workflow::machine::command::{EffectPath, OnLost};
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::Event;

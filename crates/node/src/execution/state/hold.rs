@@ -5,7 +5,7 @@
 //! from the journal, where it lasts from the child's `ChildCancelled` until its `ChildLeft`.
 
 use fleet_core::Timestamp;
-use fleet_replication::command::Next;
+use fleet_model::jobs::command::Next;
 use fleet_workflow::machine::command::EffectPath;
 use fleet_workflow::machine::event::Event;
 use fleet_workflow::machine::retrying::{ends_with, is_in_task_of};

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use fleet_core::Timestamp;
-use fleet_store::record::StopCause;
+use fleet_model::jobs::record::StopCause;
 
 use super::{ExecutionState, WorkflowEnd};
 use crate::ports::Leaving;

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use fleet_core::Timestamp;
-use fleet_replication::command::Next;
-use fleet_store::record::{Awaited, EventPlace};
-use fleet_store::state::events::EVERY_TYPE;
+use fleet_model::events::EVERY_TYPE;
+use fleet_model::events::record::{Awaited, EventPlace};
+use fleet_model::jobs::command::Next;
 use fleet_workflow::machine::command::EffectPath;
 use fleet_workflow::machine::{Listener, is_turn};
 

@@ -1,6 +1,6 @@
 //! The records that a disconnected robot stores on its own disk, until the group has them.
 
-use fleet_store::record::JournalRecord;
+use fleet_model::jobs::record::JournalRecord;
 
 use super::{ExecutionCommand, ExecutionState};
 

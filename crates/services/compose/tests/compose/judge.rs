@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use fleet_compose::runbook::LookupError;
 use fleet_compose::{Named, Options, Sources, Surroundings};
 use fleet_service_spec::{Declared, Probe, Source};
 use serde_json::{Value, json};
@@ -16,13 +17,10 @@ impl Surroundings for Folder {
         (name == "FROM_SHELL").then(|| "shell".to_owned())
     }
 
-    fn file(&mut self, path: &str) -> Result<Option<String>, String> {
+    fn file(&mut self, path: &str) -> std::io::Result<Option<String>> {
         let place = self.0.join(path.trim_end_matches('/'));
         if !path.ends_with('/') {
-            return place
-                .is_file()
-                .then(|| std::fs::read_to_string(place).map_err(|error| error.to_string()))
-                .transpose();
+            return place.is_file().then(|| std::fs::read_to_string(place)).transpose();
         }
         let found =
             Command::new("find").arg(&place).args(["-type", "f", "!", "-name", ".git*", "-printf", "%P\n"]).output();
@@ -35,7 +33,7 @@ fn ours(folder: &Path, names: &[&str]) -> Result<(Vec<Declared>, Vec<String>), V
     let files = names.iter().zip(&texts).map(|(name, text)| Named(name, text)).collect();
     let options = Options { namespace: Some("test".to_owned()), ..Options::default() };
     Sources { files, options, ..Sources::default() }
-        .declare(&|name| Err(name.to_owned()), &mut Folder(folder.to_owned()))
+        .declare(&|name| Err(LookupError::Unresolved(name.to_owned())), &mut Folder(folder.to_owned()))
 }
 
 fn theirs(folder: &Path, names: &[&str]) -> Result<Value, String> {

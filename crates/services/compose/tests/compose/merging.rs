@@ -1,5 +1,6 @@
 //! Several files, and `extends`.
 
+use fleet_compose::runbook::LookupError;
 use fleet_compose::{Given, Named, Options, Sources};
 
 use crate::{compose, judge};
@@ -63,7 +64,7 @@ fn problem_names_the_file_that_has_it() {
         Given { files: [("base.yaml".into(), "\nservices:\n  web: {image: '-a'}".into())].into(), ..Given::default() };
     let sources = Sources { files, options: Options::default(), ..Sources::default() };
 
-    let errors = sources.declare(&|name| Err(name.to_owned()), &mut given).unwrap_err();
+    let errors = sources.declare(&|name| Err(LookupError::Unresolved(name.to_owned())), &mut given).unwrap_err();
     let places = errors.iter().map(|error| error.split_once(": ").unwrap().0);
     assert_eq!(Vec::from_iter(places), ["first.yaml:4", "base.yaml:3", "second.yaml:2"]);
 }
@@ -88,7 +89,8 @@ fn repeated_port_keeps_its_place_and_a_replaced_folder_sends_no_files() {
     let mut given = Given { files: files.map(|(path, text)| (path.into(), text.into())).into(), ..Given::default() };
     let sources = Sources { files: vec![Named("", first), Named("", second)], ..Sources::default() };
 
-    let spec = sources.declare(&|name| Err(name.to_owned()), &mut given).unwrap().0.remove(0).spec;
+    let spec =
+        sources.declare(&|name| Err(LookupError::Unresolved(name.to_owned())), &mut given).unwrap().0.remove(0).spec;
     assert_eq!(Vec::from_iter(spec.ports.iter().map(|port| port.target)), [3, 9]);
     assert_eq!(
         Vec::from_iter(spec.files.iter().map(|file| format!("{} {}", file.target, file.content))),

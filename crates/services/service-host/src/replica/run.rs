@@ -12,7 +12,7 @@ use fleet_service_spec::host::{Failure, Health, Order};
 use tokio::time::Instant;
 
 use super::{Duty, End, Runner, TEXT_BYTES_MAX};
-use crate::checks::{self, Findings, Trial};
+use crate::checks::{self, CheckError, Findings, Trial};
 use crate::launch::Names;
 use crate::udp;
 use crate::vitals::{Verdict, Vitals};
@@ -114,7 +114,7 @@ impl Run {
     }
 
     /// The next check after its pause, with what is still unknown about the run.
-    fn next_check(&mut self, runner: &Runner) -> Pending<(Result<(), String>, Findings)> {
+    fn next_check(&mut self, runner: &Runner) -> Pending<(Result<(), CheckError>, Findings)> {
         let (context, trial, mut pause) =
             (Arc::clone(&runner.context), self.trial.clone(), self.vitals.pause(self.began.elapsed()));
         // A new version must not outlast its watch time between two checks.
@@ -136,7 +136,7 @@ impl Run {
             if let Some(name) = unknown {
                 findings.container = checks::inspect_container(&context, &name).await;
                 if findings.container.is_none() {
-                    return (Err("its container does not run".to_owned()), findings);
+                    return (Err(CheckError::NoContainer), findings);
                 }
             }
 
@@ -164,11 +164,12 @@ impl Run {
         }
     }
 
-    fn judge(&mut self, result: Result<(), String>, runner: &mut Runner) {
+    fn judge(&mut self, result: Result<(), CheckError>, runner: &mut Runner) {
         let has_passed = result.is_ok();
         runner.update(|status| status.is_failing = !has_passed);
         let verdict = self.vitals.judge(has_passed, self.began.elapsed());
-        self.last_check = cut(&result.err().unwrap_or_default(), TEXT_BYTES_MAX).to_owned();
+        let problem = result.err().map(|error| error.to_string()).unwrap_or_default();
+        self.last_check = cut(&problem, TEXT_BYTES_MAX).to_owned();
         let reason = match verdict {
             Verdict::Is(health) => {
                 self.healthy_since = self.healthy_since.or(Some(Instant::now())).filter(|_| health == Health::Healthy);

@@ -3,10 +3,12 @@
 use std::collections::BTreeSet;
 
 use fleet_core::{Error, GroupId, SiteName};
+use fleet_model::events::record::Subscription;
+use fleet_model::members::record::{Keyring, NodeRecord};
+use fleet_model::sites::record::SiteRecord;
+use fleet_model::{events, jobs, members, sites};
 use fleet_protocol::revocation::Revocation;
 use fleet_store::StateReader;
-use fleet_store::record::{Keyring, NodeRecord, SiteRecord, Subscription};
-use fleet_store::state::{events, jobs, members, sites};
 
 use super::read_failed;
 use crate::revoked;

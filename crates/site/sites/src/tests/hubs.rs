@@ -6,7 +6,7 @@ use std::time::Duration;
 use fleet_core::{Error, ErrorKind, SiteName};
 use fleet_fixtures::{Fleet, PATIENCE, soon};
 use fleet_node::ports::{SiteServer, SiteTopic, Sites};
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 use futures_util::future::BoxFuture;
 
 use super::{NOWHERE, Node, name, start};

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, SiteName};
 use fleet_node::ports::{SiteTopic, Sites};
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, ReadHalf, WriteHalf};
 use tokio::sync::{Mutex, Notify};

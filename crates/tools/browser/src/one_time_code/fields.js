@@ -1,6 +1,6 @@
 // The operations of `one_time_code.rs`: the field or the boxes of a code.
 
-import { OPERATIONS, TEXT_FIELD, chosen, isEnabled, problem } from "../operations.js";
+import { OPERATIONS, TEXT_FIELD, chosen, isEnabled, problem, requireParts } from "../operations.js";
 import { byCss, is, isVisible, lineageOf } from "../script/dom.js";
 import { isReachable } from "../script/layers.js";
 
@@ -72,6 +72,7 @@ Object.assign(OPERATIONS, {
   /** @param {{digits: number}} options */
   findCodeFields({ digits }) {
     codeWorld.code = layoutOfCode(chosen(), digits);
+    requireParts((/** @type {Element} */ match) => lineageOf(match).includes(codeWorld.code.group));
     focusCodeField(codeFieldsIn(codeWorld.code.group)[0]);
   },
 
@@ -99,12 +100,11 @@ Object.assign(OPERATIONS, {
     return digitsIn(codeFieldsIn(codeWorld.code.group)).length;
   },
 
-  /** Returns why a key has no field, if waiting would not help. */
+  /** Returns false if the field has disappeared or is empty again. */
   focusLastCodeField() {
     const field = codeFieldsIn(codeWorld.code.group).at(-1);
-    if (!field?.isConnected || !isVisible(field)) return "the field has disappeared";
-    if (!field.value) return "the field is empty again";
+    if (!field?.isConnected || !isVisible(field) || !field.value) return false;
     focusCodeField(field);
-    return null;
+    return true;
   },
 });

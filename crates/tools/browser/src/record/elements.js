@@ -3,7 +3,7 @@
 import { attribute, byCss, drawnParentOf, is, lineageOf } from "../script/dom.js";
 import { labelsOf } from "../script/labels.js";
 import { adjacentNameOf } from "../script/names.js";
-import { CONTROL } from "../script/rank.js";
+import { CONTROL } from "../script/matching.js";
 import { BUTTON_INPUT, textOf } from "../script/text.js";
 
 export const NATIVE_BOX = "input:is([type=checkbox], [type=radio])";

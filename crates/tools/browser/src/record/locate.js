@@ -11,7 +11,7 @@ import { normalized, textOf } from "../script/text.js";
 /** @typedef {{text: string, step: object, fields?: [string, string | boolean][]}} Part */
 /** @typedef {{parts: Part[], doubt?: "id" | "position"}} Proposal */
 /** @typedef {{fields: [string, string | boolean][], steps: object[], doubt?: string}} Target */
-/** @typedef {(operation: string, argument: object) => {value?: {warnings?: string[], isProvisional: boolean}}} Tools */
+/** @typedef {(operation: string, argument: object) => {value?: object}} Tools */
 
 const NAME_CHARACTERS_MAX = 80;
 /** The number of texts of a container that may identify it. */
@@ -127,11 +127,15 @@ function containerParts(container, element) {
   const caption = container.querySelector(":scope > :is(legend, caption)");
   const names = usable([...labelsOf(container), caption && textOf(caption)]);
   const css = is(container, "[role=row]") ? '[role="row"]' : tagOf(container);
+  // Only the innermost `div` around a text counts, so an outer one needs its class.
+  const classes = [...container.classList].filter((name) => /^[a-z][\w-]*$/i.test(name) && !looksGenerated(name));
+  const kinds = [css, ...classes.slice(0, 1).map((name) => `${css}.${name}`)];
+  const keys = keysOf(container, element);
   return [
     ...(role ? names.map((name) => rolePart(role, name)) : []),
     ...attributeParts(container, [...TEST_IDS, "name"]),
     ...(is(container, "nav, main, header, footer, aside, dialog") ? [cssPart(css)] : []),
-    ...keysOf(container, element).map((texts) => holderPart(css, texts)),
+    ...kinds.flatMap((kind) => keys.map((texts) => holderPart(kind, texts))),
   ];
 }
 
@@ -169,16 +173,16 @@ function* proposalsFor(element) {
 }
 
 /**
- * The arguments with which a tool finds exactly this element without a doubt. `needs` are those of that tool.
+ * The arguments with which a tool finds exactly this element. `needs` are those of that tool.
  * @type {(tools: Tools, element: Element, needs: string[]) => Target | null}
  */
 export function locate(tools, element, needs) {
   const isFrame = needs.includes("frame");
   for (const { parts, doubt } of proposalsFor(element)) {
     const [steps, text] = [parts.map(({ step }) => step), parts.map((part) => part.text).join(" >> ")];
-    const selector = { steps, description: text, isStrict: true };
-    const { value } = tools("find", { selector, isAction: !isFrame, needs, mayWait: true });
-    if (value && !value.isProvisional && !value.warnings?.length && Reflect.get(globalThis, "chosen") === element) {
+    const selector = { steps, description: text };
+    const { value } = tools("find", { selector, isAction: !isFrame, needs });
+    if (value && Reflect.get(globalThis, "chosen") === element) {
       return { fields: (parts.length === 1 && !isFrame && parts[0].fields) || [["selector", text]], steps, doubt };
     }
   }

@@ -202,8 +202,9 @@ impl Recording {
         }
         let subject: String = message.lines().next().unwrap_or_default().to_owned();
         let Some(cause) = cause.filter(|_| earlier == Some(0)) else {
-            return self
-                .push(Step::gap(&format!("the answer to the further dialog \"{subject}\". The workflow cancels it.")));
+            return self.push(Step::gap(&format!(
+                "the answer to the further dialog \"{subject}\". The workflow fails at it."
+            )));
         };
         let title =
             format!("{} the dialog \"{subject}\" of the next step.", if is_accepted { "Accept" } else { "Cancel" });
@@ -261,6 +262,5 @@ fn aimed(mut step: Step, target: Option<Target>, frames: Option<Frames>) -> Step
     if !frames.selectors.is_empty() {
         step.target.push(("frame".to_owned(), frames.selectors.join(" >>> ").into()));
     }
-    step.target.push(("strict".to_owned(), Value::Bool(true)));
     step
 }

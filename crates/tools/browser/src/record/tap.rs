@@ -17,8 +17,7 @@ const EVENTS_MAX: usize = 50_000;
 const FILES: &str = concat!(
     include_str!("../script/dom.js"),
     include_str!("../script/text.js"),
-    include_str!("../script/rank.js"),
-    include_str!("../script/records.js"),
+    include_str!("../script/matching.js"),
     include_str!("../script/labels.js"),
     include_str!("../script/names.js"),
     include_str!("locate.js"),

@@ -2,7 +2,7 @@
 
 import { attribute, byCss, drawnNodesOf, is, isVisible, lineageOf } from "./dom.js";
 import { FORM_FIELD, adjacentLabelOf, labelsOf } from "./labels.js";
-import { ROW } from "./records.js";
+import { COMMAND, ROW } from "./matching.js";
 import { normalized, textOf } from "./text.js";
 
 /** @type {Record<string, string>} */
@@ -63,13 +63,22 @@ export function nameOf(element) {
 }
 
 /**
- * The name with and without its decorative parts, such as an icon that is a word in a special font.
+ * The text without its decorative parts, such as an icon that is a word in a special font.
+ * @type {(element: Element) => string}
+ */
+export function undecoratedTextOf(element) {
+  const decorations = [...element.querySelectorAll("[aria-hidden=true]")].map(textOf);
+  return decorations.reduce((rest, decoration) => rest.replace(decoration, ""), textOf(element));
+}
+
+/**
+ * The name with and without its decorative parts. That of a command has one line, so that only all of it matches.
  * @type {(element: Element) => string[]}
  */
 export function namesOf(element) {
   const name = nameOf(element);
-  const decorations = name === textOf(element) ? [...element.querySelectorAll("[aria-hidden=true]")].map(textOf) : [];
-  return [name, decorations.reduce((rest, decoration) => rest.replace(decoration, ""), name)];
+  const names = [name, name === textOf(element) ? undecoratedTextOf(element) : name];
+  return is(element, COMMAND) ? names.map(normalized) : names;
 }
 
 /** @type {(field: Element) => string | null} */

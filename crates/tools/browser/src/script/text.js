@@ -40,7 +40,7 @@ export function textOf(element) {
 }
 
 /** @type {(element: Element) => boolean} */
-const isDrawn = (element) => element.checkVisibility() || getComputedStyle(element).display === "contents";
+export const isDrawn = (element) => element.checkVisibility() || getComputedStyle(element).display === "contents";
 
 /** @type {(element: Element) => string} */
 const plainText = (element) => (element instanceof HTMLElement ? element.innerText : (element.textContent ?? ""));

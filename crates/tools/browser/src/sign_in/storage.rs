@@ -30,48 +30,38 @@ pub(super) struct Storage {
     session: Option<String>,
 }
 
-#[derive(Default)]
-pub(super) struct Collection {
-    /// The origins that have entries.
-    pub(super) origins: BTreeMap<String, Storage>,
-    /// The origins that have a database of IndexedDB.
-    pub(super) with_databases: Vec<String>,
-}
+/// The origins that have entries.
+type Origins = BTreeMap<String, Storage>;
 
 /// The local storage of `origins`, and the session storage of the current page.
-pub(super) fn collect(page: &Page, origins: &[String]) -> Result<Collection, Failure> {
-    let (current, mut collection) = (page.tab()?, Collection::default());
+pub(super) fn collect(page: &Page, origins: &[String]) -> Result<Origins, Failure> {
+    let (current, mut collection) = (page.tab()?, Origins::new());
     let own = run(page, "readStorage", &json!({"area": "sessionStorage"}))?;
     if let Some(entries) = own["entries"].as_str() {
-        collection.origins.entry(text(&own["origin"])).or_default().session = Some(entries.to_owned());
+        collection.entry(text(&own["origin"])).or_default().session = Some(entries.to_owned());
     }
     let tab = tabs::activate(page, tabs::create(page)?)?;
-    let read = intercept(page, &tab).and_then(|()| origins.iter().try_for_each(|own| collection.add(page, &tab, own)));
+    let read = intercept(page, &tab)
+        .and_then(|()| origins.iter().try_for_each(|own| add_local(&mut collection, page, &tab, own)));
     let page = &page.within(CLEANUP_LIMIT);
     tabs::remove(page, &tab)?;
     tabs::activate(page, current)?;
     read.map(|()| collection)
 }
 
-impl Collection {
-    fn add(&mut self, page: &Page, tab: &Target, origin: &str) -> Result<(), Failure> {
-        let page = &page.renewed();
-        visit(page, tab, origin)?;
-        // The browser may have replaced `http` with `https`.
-        let own = run(page, "readStorage", &json!({"area": "localStorage"}))?;
-        if let Some(entries) = own["entries"].as_str() {
-            self.origins.entry(text(&own["origin"])).or_default().local = Some(entries.to_owned());
-        }
-        let script = json!({"expression": "indexedDB.databases().then((all) => all.length > 0)", "awaitPromise": true});
-        if page.command(&tab.session, "Runtime.evaluate", script)?["result"]["value"] == true {
-            self.with_databases.push(origin.to_owned());
-        }
-        Ok(())
+fn add_local(collection: &mut Origins, page: &Page, tab: &Target, origin: &str) -> Result<(), Failure> {
+    let page = &page.renewed();
+    visit(page, tab, origin)?;
+    // The browser may have replaced `http` with `https`.
+    let own = run(page, "readStorage", &json!({"area": "localStorage"}))?;
+    if let Some(entries) = own["entries"].as_str() {
+        collection.entry(text(&own["origin"])).or_default().local = Some(entries.to_owned());
     }
+    Ok(())
 }
 
 /// Uses the current tab, because session storage belongs to a tab. It is empty again afterwards.
-pub(super) fn restore(page: &Page, origins: &BTreeMap<String, Storage>) -> Result<(), Failure> {
+pub(super) fn restore(page: &Page, origins: &Origins) -> Result<(), Failure> {
     if origins.is_empty() {
         return Ok(());
     }

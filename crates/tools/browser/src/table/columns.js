@@ -83,7 +83,7 @@ export class Columns {
     const namesOf = (/** @type {View} */ one) => one.head.flatMap((line) => line.cells.map((cell) => cell.text)).join();
     const before = namesOf(view);
     horizontal.scrollTo(horizontal.position < (horizontal.total - horizontal.size) / 2 ? horizontal.total : 0);
-    const doubt = { state: LACKS_COLUMNS, patienceMs: 100 };
+    const doubt = { state: LACKS_COLUMNS, waitMs: 100 };
     const after = namesOf(await this.watch.until((next) => [namesOf(next) === before && doubt]));
     horizontal.scrollTo(horizontal.position);
     return after !== before;
@@ -112,7 +112,7 @@ export class Columns {
     return this.watch.until((next) => {
       const lines = [...next.head.slice(-1), ...next.visible].filter((line) => line.cells.length > 1);
       const holes = lines.filter((line) => hasHole(line, next)).length;
-      return [holes > 0 && { state: LACKS_COLUMNS, patienceMs: holes > lines.length / 2 ? 2_000 : 300 }];
+      return [holes > 0 && { state: LACKS_COLUMNS, waitMs: holes > lines.length / 2 ? 2_000 : 300 }];
     });
   }
 }

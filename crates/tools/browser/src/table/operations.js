@@ -1,10 +1,11 @@
 // The operations of `table.rs`. A scan takes many frames, so it runs in the background while the tool polls.
 
-import { Problem, findBest } from "../find.js";
-import { OPERATIONS, chosen, problem } from "../operations.js";
+import { absence, ambiguity, choose } from "../choose.js";
+import { Problem, findSimilar } from "../find.js";
+import { OPERATIONS, chosen, problem, requireParts } from "../operations.js";
 import { isVisible } from "../script/dom.js";
 import { isUsable } from "./pager.js";
-import { tableAt } from "./parts.js";
+import { pairOf, tableAt } from "./parts.js";
 import { Scan } from "./scan.js";
 
 /** @typedef {{scan: Scan, outcome?: {table: object} | {error: {problem?: string, message: string}}}} Job */
@@ -17,6 +18,8 @@ Object.assign(OPERATIONS, {
   startScan(options) {
     const table = tableAt(chosen());
     if (!table) throw problem("missing", "has no table");
+    const parts = pairOf(table) ?? [table];
+    requireParts((/** @type {Element} */ match) => parts.some((part) => part === tableAt(match)));
     /** @type {Job} */
     const job = (world.tableJob = { scan: new Scan(table, options) });
     job.scan.run().then(
@@ -43,10 +46,16 @@ Object.assign(OPERATIONS, {
 
   /**
    * Whether the link to the next page of a table is usable.
-   * @param {{selector: object}} options
+   * @param {{selector: import("../choose.js").Selector, isFirstPage: boolean}} options
    */
-  hasNext({ selector }) {
-    const next = findBest(selector);
-    return Boolean(next) && isVisible(next) && isUsable(next);
+  hasNext({ selector, isFirstPage }) {
+    const { elements } = choose(selector, false);
+    // Otherwise, `text=Next` would take the first page for the last one if its link says "Next page".
+    if (isFirstPage && !elements.length && findSimilar(selector).some((one) => one.closest("a[href], button"))) {
+      throw absence(selector);
+    }
+    const usable = elements.filter((next) => isVisible(next) && isUsable(next));
+    if (usable.length && elements.length > 1) throw ambiguity(elements, selector.description);
+    return usable.length > 0;
   },
 });

@@ -32,7 +32,7 @@ import { followsWheel } from "./wheel.js";
  */
 
 /** How long to wait for rows, depending on how likely they are. */
-const PATIENCE_MS = {
+const WAIT_MS = {
   /** Any table may be filled in several steps. */
   steps: 150,
   /** The table is empty, or has been scrolled to its end. */
@@ -86,16 +86,16 @@ export class Scan {
     return this.watch.until((view) => {
       const count = view.body.length;
       if (count !== known) [known, changedAt] = [count, performance.now()];
-      this.#isFilling = performance.now() - changedAt < PATIENCE_MS.steps;
+      this.#isFilling = performance.now() - changedAt < WAIT_MS.steps;
       const isEmpty = !view.hasData;
       const isAnnounced = (view.rowCount ?? 0) > view.head.length + count + 1;
       const isLikely = this.watch.isPageLoading || isAnnounced || hasHiddenRows(view) || endsWithDots(view);
       const hasSign = loadingSignOf(view) === "beside";
       return [
-        hasSign && (isEmpty ? LOADING_DOUBT : { ...LOADING_DOUBT, patienceMs: PATIENCE_MS.likely }),
-        this.#isFilling && { state: "the number of rows is still changing", patienceMs: PATIENCE_MS.likely },
-        isEmpty && { state: "the table has no rows", patienceMs: PATIENCE_MS[isLikely ? "likely" : "possible"] },
-        isAfterTyping() && { state: "the page may still apply the typed text", patienceMs: PATIENCE_MS.possible },
+        hasSign && (isEmpty ? LOADING_DOUBT : { ...LOADING_DOUBT, waitMs: WAIT_MS.likely }),
+        this.#isFilling && { state: "the number of rows is still changing", waitMs: WAIT_MS.likely },
+        isEmpty && { state: "the table has no rows", waitMs: WAIT_MS[isLikely ? "likely" : "possible"] },
+        isAfterTyping() && { state: "the page may still apply the typed text", waitMs: WAIT_MS.possible },
         this.watch.requestDoubt,
       ];
     });
@@ -122,7 +122,6 @@ export class Scan {
       announced: Math.max((last.rowCount ?? 0) - first.head.length - last.foot.length, 0),
       hasPrevious,
       hasNext: pagerOf(last).hasNext,
-      isUnanswered: this.watch.isUnanswered,
       isPart: isCut || mayLackValues || mayLackRows || (await followsWheel(this.watch)),
     };
   }
@@ -173,7 +172,7 @@ export class Scan {
       const state = "the table does not draw its first rows";
       if (isOwn && room > size) return [{ state }];
       const isLate = room > 0.9 * (line?.height ?? 0) && view.vertical.position > 0;
-      return [isLate && { state, patienceMs: PATIENCE_MS.possible }];
+      return [isLate && { state, waitMs: WAIT_MS.possible }];
     });
   }
 
@@ -196,7 +195,7 @@ export class Scan {
    */
   async #growsUnscrolled(view, position) {
     view.vertical.scrollTo(position);
-    const doubt = { state: "the number of rows is still changing", patienceMs: PATIENCE_MS.likely };
+    const doubt = { state: "the number of rows is still changing", waitMs: WAIT_MS.likely };
     const grows = rowsAdded(view, await this.watch.until((next) => [!rowsAdded(view, next) && doubt])) > 0;
     if (!grows) view.vertical.scrollTo(view.vertical.position);
     return grows;
@@ -260,9 +259,9 @@ export class Scan {
     if (room < line.height && this.watch.options.hasPages) return [];
     // Even a matching `aria-rowcount` is no proof: an endless grid may count the rows that it has loaded.
     const isLikely = this.#hasGrown || mayBeLoading(view) || (this.#isVirtual && room > 2 * line.height);
-    const patienceMs = PATIENCE_MS[isLikely ? "likely" : "possible"];
+    const waitMs = WAIT_MS[isLikely ? "likely" : "possible"];
     const mayGrow = `the table may have more than the ${this.#rows.length} rows that were read`;
-    return [{ state: mayGrow, patienceMs }, this.watch.requestDoubt];
+    return [{ state: mayGrow, waitMs }, this.watch.requestDoubt];
   }
 
   /**
@@ -273,9 +272,9 @@ export class Scan {
     /** @param {View} view */
     const hasBlanks = (view) =>
       (this.#isVirtual || view.rowCount !== null || !view.isPlain) && view.visible.some((line) => line.mayBeUnloaded);
-    const patienceMs = PATIENCE_MS[this.#hasBlanks ? "steps" : "likely"];
+    const waitMs = WAIT_MS[this.#hasBlanks ? "steps" : "likely"];
     const state = "the table has blank rows";
-    const view = await this.watch.until((one) => [...doubtsOf(one), hasBlanks(one) && { state, patienceMs }]);
+    const view = await this.watch.until((one) => [...doubtsOf(one), hasBlanks(one) && { state, waitMs }]);
     this.#hasBlanks ||= hasBlanks(view);
     return view;
   }
@@ -314,7 +313,7 @@ function isAllVisible({ table, vertical, end }) {
  */
 function gapIn({ body, isPlain }) {
   const hasGap = !isPlain && body.some((line, position) => body[position - 1]?.hasGapTo(line));
-  return hasGap && { state: "the table has a gap between its rows", patienceMs: PATIENCE_MS.possible };
+  return hasGap && { state: "the table has a gap between its rows", waitMs: WAIT_MS.possible };
 }
 
 /**
@@ -329,7 +328,7 @@ function withoutUnloaded(rows, { vertical }) {
 /** A search field usually waits for further keys before it filters a table. */
 function isAfterTyping() {
   const { actedOn, actedAt } = /** @type {{actedOn?: Element, actedAt?: number}} */ (globalThis);
-  return actedOn instanceof HTMLInputElement && performance.now() - Number(actedAt) < PATIENCE_MS.possible;
+  return actedOn instanceof HTMLInputElement && performance.now() - Number(actedAt) < WAIT_MS.possible;
 }
 
 /** @param {View} view */

@@ -9,7 +9,7 @@ import { View } from "./view.js";
 /**
  * @typedef {object} Doubt A reason to wait.
  * @property {string} state Describes the table, for the error at the time limit.
- * @property {number} [patienceMs] After this time, the state counts as final. Without it, the state must end.
+ * @property {number} [waitMs] After this time, the state counts as final. Without it, the state must end.
  */
 /**
  * @typedef {object} Activity What the browser knows about the document.
@@ -19,7 +19,10 @@ import { View } from "./view.js";
  */
 
 export const LOADING_DOUBT = { state: "the table is still loading" };
-const REQUEST_DOUBT = { state: "the page is still waiting for data", patienceMs: 10_000 };
+const REQUEST_DOUBT = {
+  state: "the page is still waiting for data (raise `timeoutSeconds`, or set `waitForRequests: false` if it brings no rows)",
+  waitMs: Infinity,
+};
 
 /** The time in which a page draws a response, or sends its next request. */
 const RESPONSE_MS = 150;
@@ -46,8 +49,6 @@ export class Watch {
   #progressedAt = -Infinity;
   #progress = Infinity;
   isPageLoading = false;
-  /** Whether requests have outlasted a wait. */
-  isUnanswered = false;
   /** @type {Animation[]} */
   #overrides = [];
   /** @type {(() => Element | undefined) | undefined} */
@@ -73,11 +74,8 @@ export class Watch {
     this.#progress = progress;
   }
 
-  /** A request may have nothing to do with the table, so this doubt never makes a scan fail. */
   get requestDoubt() {
-    const now = performance.now();
-    if (this.isUnanswered || now > Math.max(this.#answeredAt + RESPONSE_MS, this.#progressedAt + PART_MS)) return false;
-    return now > this.deadline ? { ...REQUEST_DOUBT, patienceMs: 0 } : REQUEST_DOUBT;
+    return performance.now() <= Math.max(this.#answeredAt + RESPONSE_MS, this.#progressedAt + PART_MS) && REQUEST_DOUBT;
   }
 
   close() {
@@ -116,8 +114,8 @@ export class Watch {
   }
 
   /** @param {Doubt} doubt */
-  checkTime({ state, patienceMs }) {
-    if (performance.now() > this.deadline + (patienceMs === undefined ? 0 : OVERTIME_MS))
+  checkTime({ state, waitMs }) {
+    if (performance.now() > this.deadline + (waitMs === undefined ? 0 : OVERTIME_MS))
       throw new Problem("waiting", state);
   }
 
@@ -131,7 +129,7 @@ export class Watch {
   }
 
   /**
-   * Returns the first view without a doubt. A patience runs from the moment at which its doubt first appears.
+   * Returns the first view without a doubt. A wait runs from the moment at which its doubt first appears.
    * @param {(view: View) => (Doubt | false)[]} doubtsOf
    */
   async until(doubtsOf) {
@@ -144,24 +142,21 @@ export class Watch {
       const isChanging = this.#changedAt !== before;
       const doubts = [...usualDoubts(view, isChanging), ...doubtsOf(view)].filter((doubt) => doubt !== false);
       for (const { state } of doubts) appeared.set(state, appeared.get(state) ?? now);
-      const open = doubts.find(({ state, patienceMs }) => now - Number(appeared.get(state)) < this.#fit(patienceMs));
-      if (!open) {
-        this.isUnanswered ||= doubts.some(({ state }) => state === REQUEST_DOUBT.state);
-        return view;
-      }
-      // The rows that follow a sign of loading deserve the whole patience.
-      if (open.patienceMs === undefined) appeared.clear();
+      const open = doubts.find(({ state, waitMs }) => now - Number(appeared.get(state)) < this.#fit(waitMs));
+      if (!open) return view;
+      // The rows that follow a sign of loading deserve the whole wait.
+      if (open.waitMs === undefined) appeared.clear();
       this.checkTime(open);
       if (!isChanging) await pause(PAUSE_MS);
     }
   }
 
   /**
-   * A short time limit shortens every patience, so that it leaves time for the rest.
-   * @param {number | undefined} patienceMs
+   * A short time limit shortens every wait, so that it leaves time for the rest.
+   * @param {number | undefined} waitMs
    */
-  #fit(patienceMs) {
-    return patienceMs === undefined ? Infinity : Math.min(patienceMs, this.options.limitMs / 3);
+  #fit(waitMs = Infinity) {
+    return waitMs === Infinity ? Infinity : Math.min(waitMs, this.options.limitMs / 3);
   }
 }
 
@@ -174,7 +169,7 @@ function usualDoubts(view, isChanging) {
   });
   return [
     loadingSignOf(view) === "on" && LOADING_DOUBT,
-    isMoving && { state: "the rows are still moving", patienceMs: 2_000 },
-    isChanging && { state: "the table is still changing", patienceMs: CHANGES_MS_MAX },
+    isMoving && { state: "the rows are still moving", waitMs: 2_000 },
+    isChanging && { state: "the table is still changing", waitMs: CHANGES_MS_MAX },
   ];
 }

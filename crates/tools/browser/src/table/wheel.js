@@ -11,7 +11,7 @@ import { GRID } from "./parts.js";
 
 /** The pixels of one notch of a wheel. */
 const NOTCH = 120;
-const WHEEL_DOUBT = { state: "the table may follow the mouse wheel", patienceMs: 100 };
+const WHEEL_DOUBT = { state: "the table may follow the mouse wheel", waitMs: 100 };
 const AS_INPUT = { bubbles: true, cancelable: true, composed: true };
 
 /** @type {Movement} */

@@ -1,7 +1,6 @@
 //! The tools for windows. A window manager may ignore a request, so each tool waits for the effect.
 
 use fleet_tool_server::files::bounded;
-use fleet_tool_server::{WarningKind, with_warnings};
 use fleet_tool_support::deadline::Deadline;
 use fleet_tool_support::joined::Joined;
 use serde_json::{Value, json};
@@ -44,9 +43,7 @@ pub(super) fn wait(display: &Display, Joined(WaitForWindow { gone }, scope): &Sc
 /// The `result` of a wait for something to disappear, which says whether it `was_shown` during that wait.
 pub(super) fn absent(mut result: Value, was_shown: bool) -> Value {
     result["wasShown"] = was_shown.into();
-    let warning =
-        "it was not shown when the wait began; it was gone already, or it is misspelled or was not recognized";
-    with_warnings(result, (!was_shown).then(|| WarningKind::Unconfirmed.warning(warning)))
+    result
 }
 
 pub(super) fn activate(seat: &mut Seat, scope: &Scope) -> Step<Value> {

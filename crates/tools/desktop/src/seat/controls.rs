@@ -5,7 +5,6 @@
 mod actions;
 
 use fleet_tool_server::files::bounded;
-use fleet_tool_server::{WarningKind, with_warnings};
 use fleet_tool_support::deadline::Deadline;
 use fleet_tool_support::joined::Joined;
 use serde_json::{Value, json};
@@ -67,8 +66,8 @@ pub(crate) struct Content {
     pub(crate) takes_lines: bool,
     /// Whether `set_text` can give it several lines.
     pub(crate) takes_value: bool,
-    /// A warning, if the control may show more than it tells.
-    pub(crate) doubt: Option<&'static str>,
+    /// Why the control may show more than it tells, with the next step.
+    pub(crate) gap: Option<&'static str>,
 }
 
 /// An option of a control.
@@ -190,6 +189,10 @@ fn read(seat: &mut Seat, Joined(target, Joined(_, scope)): &AtControl<Nothing>) 
         }
 
         let content = tree.source.read(position)?;
+        if let Some(gap) = content.gap {
+            return Err(Problem::failed(format!("{} does not tell its whole content: {gap}", tree.name(position))));
+        }
+
         let items = if is_collapsed && !control.enabled { None } else { tree.source.items(position)? };
         let texts = |is_wanted: fn(&&Item) -> bool| {
             items.as_ref().map(|items| items.iter().filter(is_wanted).map(|item| item.text.clone()).collect::<Vec<_>>())
@@ -214,8 +217,7 @@ fn read(seat: &mut Seat, Joined(target, Joined(_, scope)): &AtControl<Nothing>) 
 
         let result =
             json!({"text": text, "checked": content.checked, "options": texts(|_| true), "selected": selected});
-        let warning = content.doubt.map(|doubt| WarningKind::Unconfirmed.warning(doubt));
-        Ok(with_warnings(tree.result_for(position, result), warning))
+        Ok(tree.result_for(position, result))
     })?;
     Ok(bounded(result, "let the program save the text to a file")?)
 }
@@ -259,7 +261,11 @@ impl Tree {
                 let other = if self.api == Api::Win32 { ", and `api: uia` may find more" } else { "" };
                 let count = self.visible(0..self.controls.len()).len();
                 let advice = format!("`desktop.snapshot` lists its {count} controls{other}");
-                Err(Problem::Pending(format!("no control matches `{selector}` in {}; {advice}", self.window)))
+                let similar = match &selector.similar(&self.controls)[..] {
+                    [] => String::new(),
+                    similar => format!(" (similar: {})", self.listed(similar)),
+                };
+                Err(Problem::Pending(format!("no control matches `{selector}` in {}{similar}; {advice}", self.window)))
             }
             found => Err(Problem::failed(format!(
                 "{} controls match `{selector}`: {}; use one of these selectors, or give `index`",

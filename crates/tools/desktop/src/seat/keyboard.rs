@@ -156,18 +156,20 @@ fn strike_all(
 ) -> Step<()> {
     keyboard.begin(display)?;
     let typing = Deadline::after(TYPING_TIME_MAX);
-    let patience = deadline.remaining();
+    let time_limit = deadline.remaining();
     while *sent < symbols.len() {
-        let count = keyboard.prepare(display, &symbols[*sent..], Deadline::after(patience))?;
+        let count = keyboard.prepare(display, &symbols[*sent..], Deadline::after(time_limit))?;
         for &symbol in &symbols[*sent..][..count] {
             if typing.remaining().is_zero() {
                 return Err(Problem::failed(format!("typing takes more than {} s", TYPING_TIME_MAX.as_secs())));
             }
             let stroke = Stroke { held, symbol, is_text: *is_text, window, is_free };
-            poll(soon(Deadline::after(patience)), || check().and_then(|()| keyboard.strike(display, &stroke)))?;
+            poll(soon(Deadline::after(time_limit)), || check().and_then(|()| keyboard.strike(display, &stroke)))?;
             *sent += 1;
             if strokes.ends_line(*sent - 1) {
-                window.map(|window| keyboard.await_program(display, window, Deadline::after(patience))).transpose()?;
+                window
+                    .map(|window| keyboard.await_program(display, window, Deadline::after(time_limit)))
+                    .transpose()?;
                 std::thread::sleep(LINE_PAUSE);
             }
             std::thread::sleep(*delay);

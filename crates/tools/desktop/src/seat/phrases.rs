@@ -8,8 +8,6 @@ const PUNCTUATION: &[char] =
     &['.', ',', ':', ';', '!', '?', '…', '"', '\'', '‘', '’', '“', '”', '(', ')', '[', ']', '|', '_', '*'];
 /// The widest space within a phrase, in heights of its words.
 const GAP_MAX: i32 = 2;
-const NEGATIONS: [&str; 13] =
-    ["not", "no", "never", "don't", "cannot", "nicht", "kein", "keine", "non", "pas", "não", "niet", "nie"];
 
 pub(super) struct Word {
     pub(super) text: String,
@@ -18,10 +16,8 @@ pub(super) struct Word {
 
 pub(super) struct Match {
     pub(super) area: Area,
-    /// Whether it is a part of a longer label, as `Save` is of `Don't Save`.
-    pub(super) is_part: bool,
-    /// Whether the word before it in that label is one of [`NEGATIONS`].
-    pub(super) is_negated: bool,
+    /// The longer label of which it is a part, as `Save` is of `Don't Save`.
+    pub(super) longer_label: Option<String>,
 }
 
 pub(super) fn text(words: Vec<Word>) -> String {
@@ -56,18 +52,19 @@ fn is_one_label(left: &Word, right: &Word) -> bool {
     !left.text.ends_with(':') && 4 * (right.area.x - left.area.right()) < 3 * height
 }
 
-/// Whether `word` denies the `phrase` after it. In "Order No. 4711", it does not.
-fn negates(word: &str, phrase: &str) -> bool {
-    NEGATIONS.contains(&comparable(word).as_str())
-        && !word.ends_with(PUNCTUATION)
-        && !phrase.starts_with(char::is_numeric)
+/// The label around the words `first` to `last` of a row, if it has further words.
+fn longer_label(row: &[Word], first: usize, last: usize) -> Option<String> {
+    let continues = |at: &usize| is_one_label(&row[at - 1], &row[*at]);
+    let start = first - (1..=first).rev().take_while(continues).count();
+    let end = last + (last + 1..row.len()).take_while(continues).count();
+    let words: Vec<_> = row[start..=end].iter().map(|word| word.text.as_str()).collect();
+    ((start, end) != (first, last)).then(|| words.join(" "))
 }
 
 /// The places of `phrase`, which is [`comparable`].
 pub(super) fn find(mut words: Vec<Word>, phrase: &str) -> Vec<Match> {
     words.retain(|word| !comparable(&word.text).is_empty());
     let starting = |row: &[Word], first: usize| {
-        let continues = |at: usize| (1..row.len()).contains(&at) && is_one_label(&row[at - 1], &row[at]);
         let (mut read, mut area) = (String::new(), row[first].area);
         for (at, word) in row.iter().enumerate().skip(first) {
             let is_near = word.area.x - area.right() <= GAP_MAX * i32::from(area.height.max(word.area.height));
@@ -75,8 +72,7 @@ pub(super) fn find(mut words: Vec<Word>, phrase: &str) -> Vec<Match> {
             if !is_near || !phrase.starts_with(&read) {
                 return None;
             } else if read == phrase {
-                let is_negated = continues(first) && negates(&row[first - 1].text, phrase);
-                return Some(Match { area, is_part: continues(first) || continues(at + 1), is_negated });
+                return Some(Match { area, longer_label: longer_label(row, first, at) });
             }
         }
         None
@@ -90,13 +86,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn word_after_not_is_negated() {
+    fn near_word_makes_a_longer_label() {
         let found = |first: &str, gap: i32| {
             let word = |text: &str, x| Word { text: text.to_owned(), area: Area { x, y: 0, width: 30, height: 10 } };
-            let matches = find(vec![word(first, 0), word("saved", 30 + gap)], "saved");
-            (matches[0].is_part, matches[0].is_negated)
+            find(vec![word(first, 0), word("saved", 30 + gap)], "saved").remove(0).longer_label
         };
-        assert_eq!([found("Not", 4), found("File", 4), found("No", 15)], [(true, true), (true, false), (false, false)]);
-        assert!(!negates("No.", "a4711") && !negates("No", "4711"));
+        assert_eq!([found("Not", 4), found("State:", 4), found("No", 15)], [Some("Not saved".to_owned()), None, None]);
     }
 }

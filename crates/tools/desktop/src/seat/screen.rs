@@ -4,7 +4,7 @@ use std::path::Path;
 
 use fleet_ocr::Segmentation;
 use fleet_tool_server::files::{bounded, disk};
-use fleet_tool_server::{FILE_BYTES_MAX, Failure, File, Reply, WarningKind, with_warnings};
+use fleet_tool_server::{FILE_BYTES_MAX, Failure, File, Reply};
 use fleet_tool_support::deadline::Deadline;
 use fleet_tool_support::joined::Joined;
 use fleet_tool_support::platform::private_folder;
@@ -42,6 +42,8 @@ enum Subject {
 pub(super) struct Search {
     subject: Subject,
     area: Option<Area>,
+    /// Whether a part of a longer label counts.
+    accepts_parts: bool,
     /// The last view and its matches. An unchanged screen is not searched again.
     last: Option<(View, Vec<Match>)>,
 }
@@ -81,7 +83,8 @@ pub(super) fn read_text(
 
 pub(super) fn find(display: &Display, Joined(sought, Joined(_, scope)): &Searching<Nothing>) -> Step<Value> {
     let (mut search, deadline) = (Search::required(sought)?, Deadline::new(scope.timeout_seconds)?);
-    Ok(result(&search.matches(look_once(display, scope, sought.area, deadline)?, deadline)?))
+    search.matches(look_once(display, scope, sought.area, deadline)?, deadline)?;
+    Ok(result(&search.accepted()))
 }
 
 pub(super) fn wait(display: &Display, Joined(sought, Joined(Wait { gone }, scope)): &Searching<Wait>) -> Step<Value> {
@@ -96,6 +99,7 @@ pub(super) fn wait(display: &Display, Joined(sought, Joined(Wait { gone }, scope
         }
         let window = windows.map(|windows| choice::one(&windows, scope)).transpose()?;
         seen = window.as_ref().map(|window| window.id);
+        // A text is not gone while a longer label has it.
         let matches = search.matches(look(display, window.as_ref(), sought.area)?, deadline)?;
         match (matches.is_empty(), *gone == Some(true)) {
             (true, false) => Err(search.missing()),
@@ -104,7 +108,10 @@ pub(super) fn wait(display: &Display, Joined(sought, Joined(Wait { gone }, scope
                 was_shown = true;
                 Err(Problem::Pending(format!("it is still shown at {}", centers(&matches))))
             }
-            (false, false) => search.check_parts(result(&matches)),
+            (false, false) => match &search.accepted()[..] {
+                [] => Err(search.missing()),
+                accepted => Ok(result(accepted)),
+            },
         }
     })
 }
@@ -184,7 +191,7 @@ fn recognize(picture: &Picture, language: &Option<String>, deadline: Deadline) -
 
 impl Search {
     /// `None` if the call has neither an image nor a text.
-    pub(super) fn new(Sought { image, text, area, tolerance, language }: &Sought) -> Step<Option<Self>> {
+    pub(super) fn new(Sought { image, text, partial, area, tolerance, language }: &Sought) -> Step<Option<Self>> {
         let subject = match (image, tolerance, text, language) {
             (None, None, None, None) => return Ok(None),
             (Some(path), None | Some(0..=TOLERANCE_MAX), None, None) => {
@@ -204,7 +211,7 @@ impl Search {
                 return Err(Problem::invalid(format!("give either {choices}")));
             }
         };
-        Ok(Some(Self { subject, area: *area, last: None }))
+        Ok(Some(Self { subject, area: *area, accepts_parts: *partial == Some(true), last: None }))
     }
 
     fn required(sought: &Sought) -> Step<Self> {
@@ -217,7 +224,7 @@ impl Search {
             (Some((last, found)), _) if last.picture == view.picture => found,
             (_, Subject::Image(pattern)) => {
                 let areas = rows(pattern.find(&view.picture)?, |area| *area).concat();
-                areas.into_iter().map(|area| Match { area, is_part: false, is_negated: false }).collect()
+                areas.into_iter().map(|area| Match { area, longer_label: None }).collect()
             }
             (_, Subject::Text { phrase, language }) => {
                 phrases::find(recognize(&view.picture, language, deadline)?, phrase)
@@ -231,25 +238,33 @@ impl Search {
         Ok(matches)
     }
 
-    /// The `result` of a wait whose last search has matches. `Saved` in `Not saved` is none; in another label it is doubtful.
-    fn check_parts(&self, result: Value) -> Step<Value> {
-        let found = self.last.as_ref().map(|(_, found)| found.as_slice()).unwrap_or_default();
-        if found.iter().all(|found| found.is_negated) {
-            return Err(Problem::Pending("the text is shown only after a word such as `not`".to_owned()));
-        }
-        let warning = "the text is only a part of a longer label, which may mean something else; give the whole label";
-        let is_part = found.iter().all(|found| found.is_part);
-        Ok(with_warnings(result, is_part.then(|| WarningKind::Ambiguous.warning(warning))))
+    fn accepts(&self, found: &Match) -> bool {
+        self.accepts_parts || found.longer_label.is_none()
+    }
+
+    /// The matches of the last search that count, in the coordinates of the call.
+    fn accepted(&self) -> Vec<Area> {
+        let Some((view, found)) = &self.last else { return Vec::new() };
+        found.iter().filter(|found| self.accepts(found)).map(|found| found.area.shifted(view.offset)).collect()
     }
 
     fn missing(&self) -> Problem {
+        let found = self.last.iter().flat_map(|(_, found)| found);
+        let labels: Vec<_> =
+            found.filter_map(|found| found.longer_label.as_ref()).map(|label| format!("`{label:.100}`")).collect();
         Problem::Pending(match self.subject {
             Subject::Image(_) => "the image is not shown; compare it with a `desktop.screenshot`".to_owned(),
-            Subject::Text { .. } => "the text is not shown; `desktop.readText` returns the recognized words".to_owned(),
+            Subject::Text { .. } if labels.is_empty() => {
+                "the text is not shown; `desktop.readText` returns the recognized words".to_owned()
+            }
+            Subject::Text { .. } => format!(
+                "the text is only a part of a longer label: {}; give the whole label, or `partial: true`",
+                choice::listed(&labels)
+            ),
         })
     }
 
-    /// The center of the only match, or of the one with `index`, on the screen.
+    /// The center of the only match, or of the one with `index`, on the screen. `index` also counts parts of labels.
     pub(super) fn target(
         &mut self,
         display: &Display,
@@ -261,13 +276,14 @@ impl Search {
         let count = matches.len();
         let (Some((view, found)), 1..) = (&self.last, count) else { return Err(self.missing()) };
         let places = centers(&matches);
-        if index.is_none() && found.iter().all(|found| found.is_part) {
-            let advice = "give the whole label, or `index`";
-            return Err(Problem::Pending(format!("the text is only a part of a longer label, at {places}; {advice}")));
-        }
-        let index = index
-            .or((count == 1).then_some(0))
-            .ok_or_else(|| Problem::failed(format!("{count} places match: {places}; give `index` or `area`")))?;
+        let accepted: Vec<_> = (0..count).filter(|position| self.accepts(&found[*position])).collect();
+        let index = match (index, &accepted[..]) {
+            (Some(index), _) | (None, &[index]) => index,
+            (None, []) => return Err(self.missing()),
+            (None, _) => {
+                return Err(Problem::failed(format!("{count} places match: {places}; give `index` or `area`")));
+            }
+        };
         let Match { area, .. } = found
             .get(index)
             .ok_or_else(|| Problem::Pending(format!("`index` is {index}, and only these places match: {places}")))?;

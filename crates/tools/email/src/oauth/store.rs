@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use aws_lc_rs::digest::{self, SHA256};
+use data_encoding::HEXLOWER;
 use fleet_tool_server::Failure;
 use fleet_tool_server::files::disk;
 use fleet_tool_server::files::reserved::{self, Extent};
@@ -41,7 +42,7 @@ pub(super) struct Store {
 
 /// SHA-256 of `parts`, in hexadecimal digits.
 pub(super) fn digest(parts: &[&str]) -> String {
-    digest::digest(&SHA256, parts.join("\0").as_bytes()).as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+    HEXLOWER.encode(digest::digest(&SHA256, parts.join("\0").as_bytes()).as_ref())
 }
 
 fn memory() -> MutexGuard<'static, BTreeMap<String, Kept>> {

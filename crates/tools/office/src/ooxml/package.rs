@@ -199,6 +199,8 @@ impl<'a> Package<'a> {
         for Part { name, index, changed } in parts {
             if let Some(text) = changed {
                 let options = SimpleFileOptions::default().compression_method(CompressionMethod::Deflated);
+                // With a fixed time, the same content gives the same file.
+                let options = options.last_modified_time(zip::DateTime::default());
                 writer.start_file(name, options).map_err(damaged)?;
                 writer.write_all(text.as_bytes()).map_err(damaged)?;
             } else if let (Some(index), Some(archive)) = (index, &mut self.archive) {

@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use fleet_tables::{BYTES_MAX, Error, ErrorKind, Format, Options};
+use fleet_tables::{BYTES_MAX, Error, ErrorKind, Options};
 use fleet_tool_server::files::disk::{self, refuse};
-use fleet_tool_server::files::table;
-use fleet_tool_server::{Failure, FailureKind, WarningKind, with_warnings};
+use fleet_tool_server::files::table::{self, Column, DateOrder, Decimal, DoubtfulRows};
+use fleet_tool_server::{Failure, FailureKind};
 use fleet_tool_support::isolate::{DOCUMENT_TIME_MAX, isolate};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -32,14 +32,25 @@ enum Uncalculated {
 pub(super) struct Read {
     /// The xlsx, xlsm, xlsb, xls, ods, csv or html file.
     path: PathBuf,
-    /// The name of the sheet. Default: the first visible one.
+    /// The name of the sheet. Default: the first visible one, or the one with `columns`.
     sheet: Option<String>,
     /// The cells to read, such as B2, A1:C9 or A3:C. Default: all.
     range: Option<String>,
-    /// Whether the first row names the columns. Rows are then objects, otherwise arrays. Default: true, except for one row.
+    /// Whether a row names the columns. Rows are then objects, otherwise arrays. Default: true, except for one row.
     header: Option<bool>,
-    /// The row where the table starts, if there is a title above it.
+    /// The row of the header, or of the first record if there is no header. Default: detected.
     first_row: Option<usize>,
+    /// The columns that the table must have, in any letter case. Each is a name, or an object with `name` and the `type`
+    /// text, number or date. With `header: false`, they name the columns in order.
+    #[serde(default)]
+    columns: Vec<Column>,
+    /// The decimal mark in columns of the type number. Default: the one that the column shows.
+    decimal: Option<Decimal>,
+    /// The order of day and month in columns of the type date. Default: the one that the column shows.
+    date_order: Option<DateOrder>,
+    /// What to do with a row that may be no record, such as a total with another sum. Default: fail.
+    #[serde(default)]
+    doubtful_rows: DoubtfulRows,
     /// How many rows to skip below the header.
     #[serde(default)]
     offset: usize,
@@ -48,12 +59,10 @@ pub(super) struct Read {
     /// What to do with a formula that has no current result. Default: fail.
     #[serde(default)]
     uncalculated: Uncalculated,
-    /// Whether every cell of a merged range has its value. By default, only the first one has.
-    #[serde(default)]
-    fill_merged: bool,
-    /// Whether a number with a format such as 00000 becomes text such as 01234.
-    #[serde(default)]
-    leading_zeros: bool,
+    /// Whether every cell of a merged range has its value. Default: yes, except for amounts, which a sum would count twice.
+    fill_merged: Option<bool>,
+    /// Whether a number with a format such as 00000 becomes text such as 01234. Default: true.
+    leading_zeros: Option<bool>,
     /// Whether to leave out the rows that are hidden or filtered away.
     #[serde(default)]
     skip_hidden_rows: bool,
@@ -89,8 +98,13 @@ fn read_sheet(arguments: Read) -> Result<Value, Failure> {
             Uncalculated::Blank => fleet_tables::Uncalculated::Blank,
             Uncalculated::Formula => fleet_tables::Uncalculated::Formula,
         },
-        fill_merged: arguments.fill_merged,
-        leading_zeros: arguments.leading_zeros,
+        columns: arguments.columns.into_iter().map(Into::into).collect(),
+        decimal: arguments.decimal.map(Into::into),
+        date_order: arguments.date_order.map(Into::into),
+        doubtful: arguments.doubtful_rows.into(),
+        fill_merged: arguments.fill_merged.unwrap_or(true),
+        fill_amounts: arguments.fill_merged.unwrap_or(false),
+        leading_zeros: arguments.leading_zeros.unwrap_or(true),
         skip_hidden_rows: arguments.skip_hidden_rows,
         as_sheet: true,
         ..Options::default()
@@ -98,11 +112,9 @@ fn read_sheet(arguments: Read) -> Result<Value, Failure> {
     let bytes = disk::read(&arguments.path, BYTES_MAX)?;
     let table = fleet_tables::read(&bytes, &options).map_err(|error| failure(&arguments.path, &error))?;
     let (sheet, format) = (json!(table.sheet), json!(table.format.name()));
-    let is_disguised = table.format == Format::Html && !disk::extension(&arguments.path).starts_with("htm");
-    let doubt = "the file is a web page, whatever its name says; it may be an error page instead of the export";
     let mut result = table::page(table, arguments.offset, arguments.limit, &Value::Null)?;
     (result["sheet"], result["format"]) = (sheet, format);
-    Ok(with_warnings(result, is_disguised.then(|| WarningKind::Ambiguous.warning(doubt))))
+    Ok(result)
 }
 
 fn is_named_text(path: &Path) -> bool {

@@ -1,22 +1,27 @@
-//! Collects the text and the tables of a document, as they are with all tracked changes accepted.
+//! Collects the text and the tables of a document, as Word shows them with all tracked changes accepted.
+//!
+//! Plain text cannot show that a word is struck out, so such a word is left out.
 
 use fleet_tables::CELLS_MAX;
 use fleet_tables::book::damaged;
-use fleet_tool_server::{WarningKind, with_warnings};
 use serde_json::{Value, json};
 
 use super::document::Document;
+use super::numbering::Numbering;
+use super::styles::{Styles, attribute, switch};
+use super::symbols;
 use crate::ooxml::xml::Element;
 
 /// Word allows 63.
 const COLUMNS_MAX: usize = 1000;
 const WRONG_COLUMNS: &str = "a table has a wrong number of columns";
-const OMITTED: &str = "equations or symbols from special fonts are left out; type them as ordinary text";
-/// Formats, removed text, phonetic guides, equations, and the copy of a drawing for older programs.
-const SKIPPED: [&str; 7] = ["pPr", "rPr", "del", "moveFrom", "rt", "oMath", "Fallback"];
+const EQUATION: &str = "[equation]";
+/// Formats, removed text, phonetic guides, and the copy of a drawing for older programs.
+const SKIPPED: [&str; 6] = ["pPr", "rPr", "del", "moveFrom", "rt", "Fallback"];
 
-#[derive(Default)]
-struct Reader {
+struct Reader<'a> {
+    styles: Styles<'a>,
+    numbering: Numbering<'a>,
     tables: Vec<Vec<Vec<String>>>,
     /// The start of a paragraph whose end is deleted.
     unfinished: String,
@@ -24,20 +29,29 @@ struct Reader {
 }
 
 pub(super) fn content(document: &Document) -> Result<Value, String> {
-    let (source, mut reader) = (document.read(&document.main)?, Reader::default());
-    let (text, mut is_incomplete) = {
-        let body = Element::parse(&source)?;
-        (reader.text(&body)?, has_omitted_text(&body))
+    let source_of = |kind| document.parts(&[kind])?.first().map(|part| document.read(part)).transpose();
+    let styles = source_of("styles")?;
+    let styles = styles.as_ref().map(|source| Element::parse(source)).transpose()?;
+    let numbering = source_of("numbering")?;
+    let numbering = numbering.as_ref().map(|source| Element::parse(source)).transpose()?;
+    let mut reader = Reader {
+        styles: Styles::new(styles.as_ref()),
+        numbering: Numbering::new(numbering.as_ref()),
+        tables: Vec::new(),
+        unfinished: String::new(),
+        cell_count: 0,
     };
+
+    let text = reader.text(&Element::parse(&document.read(&document.main)?)?)?;
+    let tables = std::mem::take(&mut reader.tables);
     let mut texts = |kinds: &[&str]| {
         let mut texts = Vec::new();
         for part in document.parts(kinds)? {
             let source = document.read(&part)?;
             let root = Element::parse(&source)?;
-            is_incomplete |= has_omitted_text(&root);
             let items = if root.name().ends_with("notes") { &root.children[..] } else { std::slice::from_ref(&root) };
             for item in items {
-                texts.push(Reader::default().text(item)?.trim().to_owned());
+                texts.push(reader.text(item)?.trim().to_owned());
             }
         }
         texts.retain(|text| !text.is_empty());
@@ -45,15 +59,10 @@ pub(super) fn content(document: &Document) -> Result<Value, String> {
     };
     let (headers, footers) = (texts(&["header"])?, texts(&["footer"])?);
     let notes = [texts(&["footnotes"])?, texts(&["endnotes"])?].concat();
-    let result = json!({"text": text, "tables": reader.tables, "headers": headers, "footers": footers, "notes": notes});
-    Ok(with_warnings(result, is_incomplete.then(|| WarningKind::Incomplete.warning(OMITTED))))
+    Ok(json!({"text": text, "tables": tables, "headers": headers, "footers": footers, "notes": notes}))
 }
 
-fn has_omitted_text(parent: &Element) -> bool {
-    parent.children.iter().any(|child| matches!(child.name(), "sym" | "oMath")) || shown(parent).any(has_omitted_text)
-}
-
-impl Reader {
+impl Reader<'_> {
     fn text(&mut self, parent: &Element) -> Result<String, String> {
         let mut lines = Vec::new();
         self.lines(parent, &mut lines)?;
@@ -65,11 +74,7 @@ impl Reader {
         for child in shown(parent) {
             match child.name() {
                 "p" => {
-                    let line = std::mem::take(&mut self.unfinished) + &inline_text(child);
-                    match child.child("pPr").and_then(|format| format.child("rPr")).is_some_and(is_removed) {
-                        true => self.unfinished = line,
-                        false => lines.push(line),
-                    }
+                    lines.extend(self.paragraph(child));
                     for text_box in nearest(child, "txbxContent") {
                         self.lines(text_box, lines)?;
                     }
@@ -87,6 +92,44 @@ impl Reader {
             }
         }
         Ok(())
+    }
+
+    /// The line that ends with this paragraph. A paragraph whose end is deleted or hidden continues in the next one.
+    fn paragraph(&mut self, paragraph: &Element) -> Option<String> {
+        let line = std::mem::take(&mut self.unfinished) + &self.inline_text(paragraph, paragraph, "");
+        let end = paragraph.child("pPr").and_then(|format| format.child("rPr"));
+        if end.is_some_and(is_removed) || self.styles.is_on(paragraph, end, "vanish") {
+            self.unfinished = line;
+            return None;
+        }
+
+        let label = self.numbering.label(paragraph, &self.styles);
+        match label.filter(|label| !label.is_empty() && !self.styles.withdraws(paragraph, end)) {
+            Some(label) => Some(format!("{label} {line}")),
+            None => Some(line),
+        }
+    }
+
+    /// The text of `parent`, which is a part of `paragraph` and has this `font`.
+    fn inline_text(&self, paragraph: &Element, parent: &Element, font: &str) -> String {
+        let text = |child: &Element| match child.name() {
+            "t" => symbols::shown(font, &child.text()),
+            "tab" | "ptab" => "\t".to_owned(),
+            "br" | "cr" => "\n".to_owned(),
+            "noBreakHyphen" => "-".to_owned(),
+            "sym" => symbol(child).map_or_else(|| symbols::UNKNOWN.to_owned(), String::from),
+            "checkBox" if switch(child, "checked").or_else(|| switch(child, "default")) == Some(true) => "☒".to_owned(),
+            "checkBox" => "☐".to_owned(),
+            "oMath" => EQUATION.to_owned(),
+            "txbxContent" => String::new(),
+            "r" if self.styles.withdraws(paragraph, child.child("rPr")) => String::new(),
+            "r" => {
+                let font = child.child("rPr").and_then(|format| attribute(format.child("rFonts")?, "ascii"));
+                self.inline_text(paragraph, child, &font.unwrap_or_default())
+            }
+            _ => self.inline_text(paragraph, child, font),
+        };
+        shown(parent).map(text).collect()
     }
 
     fn row(&mut self, row: &Element) -> Result<Vec<String>, String> {
@@ -108,16 +151,8 @@ impl Reader {
     }
 }
 
-fn inline_text(parent: &Element) -> String {
-    let text = |child: &Element| match child.name() {
-        "t" => child.text().into_owned(),
-        "tab" | "ptab" => "\t".to_owned(),
-        "br" | "cr" => "\n".to_owned(),
-        "noBreakHyphen" => "-".to_owned(),
-        "txbxContent" => String::new(),
-        _ => inline_text(child),
-    };
-    shown(parent).map(text).collect()
+fn symbol(element: &Element) -> Option<char> {
+    symbols::character(&attribute(element, "font")?, u32::from_str_radix(&attribute(element, "char")?, 16).ok()?)
 }
 
 fn shown<'e, 'a>(parent: &'e Element<'a>) -> impl Iterator<Item = &'e Element<'a>> {

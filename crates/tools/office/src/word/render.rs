@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use fleet_tables::notation::{MARKS, as_json, without_currency};
 use serde_json::Value;
 
 use super::document::PART_BYTES_MAX;
@@ -15,6 +16,9 @@ use crate::ooxml::xml::{check_characters, escaped};
 const REPETITIONS_MAX: usize = 5_000_000;
 /// Copies of drawings are numbered downwards from here. Word's own numbers are small or random.
 const DRAWING_NUMBER_MAX: usize = i32::MAX as usize;
+/// Words that may deny something. Each may also be a value, such as the country `NO`.
+const DENIALS: [&str; 13] =
+    ["no", "n", "f", "off", "none", "null", "n/a", "nein", "non", "nee", "falsch", "faux", "falso"];
 
 #[derive(Default)]
 pub(super) struct Renderer {
@@ -86,9 +90,10 @@ impl Renderer {
         let value = scope.find(mark)?;
         let items = match value {
             Value::Array(items) => items.as_slice(),
-            Value::Null | Value::Bool(false) => &[],
-            Value::String(text) if text.is_empty() => &[],
-            other => std::slice::from_ref(other),
+            one if is_true(one).map_err(|reason| format!("{mark}{}: {reason}", scope.place()))? => {
+                std::slice::from_ref(one)
+            }
+            _ => &[],
         };
         if mark.kind == Kind::InvertedStart {
             return if items.is_empty() { self.nodes(children, scope) } else { Ok(None) };
@@ -114,10 +119,29 @@ impl Renderer {
     }
 }
 
+/// Whether a section appears for a value that is no list. CSV files and web pages give `false` and 0 as texts.
+fn is_true(value: &Value) -> Result<bool, String> {
+    let text = match value {
+        Value::Null | Value::Bool(false) => return Ok(false),
+        Value::Number(number) => return Ok(number.as_f64() != Some(0.0)),
+        Value::String(text) => text.trim(),
+        _ => return Ok(true),
+    };
+    if DENIALS.iter().any(|word| text.eq_ignore_ascii_case(word)) {
+        return Err(format!(
+            "`{text}` may mean false or be a value; give `true` or `false`, for example with `. != \"{text}\"`"
+        ));
+    }
+
+    let (amount, _) = without_currency(text.trim_end_matches('%'));
+    let is_zero = MARKS.into_iter().filter_map(|mark| as_json(&amount, mark)).any(|number| number.parse() == Ok(0.0));
+    Ok(!text.is_empty() && !text.eq_ignore_ascii_case("false") && !is_zero)
+}
+
 /// A value as text whose lines end with `\n`.
 fn text(value: &Value) -> Result<String, String> {
     let text = match value {
-        Value::Null => String::new(),
+        Value::Null => return Err(r#"the value is null; give `""` if it may be empty"#.to_owned()),
         Value::String(text) => text.replace("\r\n", "\n").replace('\r', "\n"),
         Value::Bool(_) | Value::Number(_) => value.to_string(),
         Value::Array(_) => return Err("the value is a list; use a section, or join the items".to_owned()),

@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use fleet_tables::position_of;
 use serde_json::Value;
 
 use super::marks::Mark;
@@ -24,10 +25,30 @@ pub(super) struct Item<'s> {
 impl<'s> Scope<'s> {
     pub(super) fn find(&self, mark: &Mark) -> Result<&'s Value, String> {
         let is_jinja = mark.name.contains(['|', '(']) || ["r ", "p "].iter().any(|it| mark.name.starts_with(it));
-        self.lookup(&mark.name).ok_or_else(|| match is_jinja {
-            true => format!("{mark} has the syntax of Jinja, which is not supported; write only the name of a value"),
-            false => format!("{mark} has no value{}; add it to `values`, as `null` if it is empty", self.place()),
+        self.lookup(&mark.name).ok_or_else(|| match self.near(&mark.name) {
+            Some(near) => format!("{mark} has no value{}, but `{near}` has one; use one spelling", self.place()),
+            None if is_jinja => {
+                format!("{mark} has the syntax of Jinja, which is not supported; write only the name of a value")
+            }
+            None => format!("{mark} has no value{}; add it to `values`, as `\"\"` if it is empty", self.place()),
         })
+    }
+
+    /// The name of a value that differs from `name` only in letter case or spacing.
+    fn near(&self, name: &str) -> Option<String> {
+        let follow = |parts: Vec<&str>| {
+            let mut value = self.value;
+            let mut path = Vec::new();
+            for part in parts {
+                let mut keys: Vec<String> = value.as_object()?.keys().cloned().collect();
+                let key = keys.swap_remove(position_of(&keys, part)?);
+                value = &value[&key];
+                path.push(key);
+            }
+            Some(path.join("."))
+        };
+        let own = follow(vec![name]).or_else(|| follow(name.split('.').collect()));
+        own.filter(|near| near != name).or_else(|| self.outer?.near(name))
     }
 
     /// Such as " in item 2 of `rows`".

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use crate::layers::Layers;
 use crate::node::{DEPTH_MAX, Node};
 use crate::source::Source;
-use crate::widget::{Kind, MULTIPLE, OFF, READ_ONLY, REQUIRED, is_checked, is_shown, kind, options, text_of};
+use crate::widget::{Kind, MULTIPLE, OFF, READ_ONLY, REQUIRED, is_checked, is_printed, kind, options, text_of};
 
 pub(super) struct Field<'a> {
     /// With the names of its ancestors, joined by dots.
@@ -118,10 +118,15 @@ impl Field<'_> {
         self.get("Ff").has_flag(bit)
     }
 
-    /// Whether a page shows one of its widgets.
-    pub(super) fn is_shown(&self, layers: &Layers) -> bool {
+    /// Whether a script of the form sets its value.
+    pub(super) fn is_calculated(&self) -> bool {
+        self.node.inherited("AA").get("C").or(self.get("AA").get("C")).exists()
+    }
+
+    /// Whether a printed page shows one of its widgets.
+    pub(super) fn is_printed(&self, layers: &Layers) -> bool {
         self.widgets.iter().any(|widget| {
-            widget.page.is_some() && widget.node.get("Rect").rectangle().is_some() && is_shown(widget.node, layers)
+            widget.page.is_some() && widget.node.get("Rect").rectangle().is_some() && is_printed(widget.node, layers)
         })
     }
 
@@ -180,6 +185,7 @@ impl Field<'_> {
         let mut field = json!({
             "name": self.name, "type": self.kind, "value": self.value(), "label": self.get("TU").text(),
             "page": self.widgets[0].page, "required": self.has_flag(REQUIRED), "readOnly": self.has_flag(READ_ONLY),
+            "calculated": self.is_calculated(),
         });
         if matches!(self.kind, Kind::Radio | Kind::Choice) {
             let describe = |Choice { value, label }| json!({"value": value, "label": label});

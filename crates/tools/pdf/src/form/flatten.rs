@@ -1,6 +1,5 @@
 //! Turns the pictures of fields into content of their pages, and removes the fields.
 
-use fleet_tool_server::{Warning, WarningKind};
 use lopdf::{Dictionary, Document, Object, ObjectId, Stream};
 
 use super::field::{Field, entries};
@@ -8,7 +7,7 @@ use crate::layers::Layers;
 use crate::node::Node;
 use crate::source::Source;
 use crate::text::{Matrix, picture};
-use crate::widget::{PRINTED, is_shown};
+use crate::widget::is_printed;
 
 /// `document` is the filled copy of `source`.
 pub(super) fn flatten(document: &mut Document, source: &Source, fields: &[Field<'_>]) -> lopdf::Result<()> {
@@ -20,21 +19,6 @@ pub(super) fn flatten(document: &mut Document, source: &Source, fields: &[Field<
         document.objects.insert(id, Dictionary::new().into());
     }
     Ok(())
-}
-
-/// The warning if flattening makes a field or a button that is only for the screen part of the printed page.
-pub(super) fn screen_warning(source: &Source) -> Option<Warning> {
-    let layers = Layers::new(Node::catalog(&source.document));
-    let annotations =
-        source.pages.values().flat_map(|page| Node::with_id(&source.document, *page).get("Annots").items());
-    let is_for_screen = |widget: &Node<'_>| {
-        widget.get("Subtype").name() == b"Widget" && is_shown(*widget, &layers) && !widget.get("F").has_flag(PRINTED)
-    };
-    let name = |widget: Node<'_>| format!("`{}`", widget.inherited("T").text().unwrap_or_default());
-    let names: Vec<String> = annotations.filter(is_for_screen).map(name).collect();
-
-    let text = format!("these fields were only for the screen, and are now printed too: {:.500}", names.join(", "));
-    (!names.is_empty()).then(|| WarningKind::Layout.warning(text))
 }
 
 fn flatten_page(document: &mut Document, id: ObjectId) -> lopdf::Result<()> {
@@ -73,7 +57,7 @@ fn flatten_page(document: &mut Document, id: ObjectId) -> lopdf::Result<()> {
     Ok(())
 }
 
-/// Copies of the visible pictures, each with the transformation that puts it at its place.
+/// Copies of the printed pictures, each with the transformation that puts it at its place.
 fn pictures(document: &Document, widgets: &[Object]) -> Vec<(Stream, Matrix)> {
     let catalog = Node::catalog(document);
     let (layers, defaults) = (Layers::new(catalog), catalog.get("AcroForm").entry("DR"));
@@ -87,5 +71,5 @@ fn pictures(document: &Document, widgets: &[Object]) -> Vec<(Stream, Matrix)> {
         Some((stream, fit))
     };
     let widgets = widgets.iter().map(|widget| Node::new(document, widget));
-    widgets.filter(|widget| is_shown(*widget, &layers)).filter_map(copy).collect()
+    widgets.filter(|widget| is_printed(*widget, &layers)).filter_map(copy).collect()
 }

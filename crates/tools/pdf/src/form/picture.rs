@@ -1,5 +1,6 @@
 //! Draws the picture of a widget: its background and border, and a text or the mark of a chosen button.
 
+use data_encoding::HEXUPPER;
 use lopdf::content::Content;
 use lopdf::{Dictionary, Document, Object, Stream, dictionary};
 use unicode_normalization::UnicodeNormalization;
@@ -61,8 +62,8 @@ impl<'a> Picture<'a> {
         let (size, runs) = placed.ok_or(reason)?;
         let mut content = format!("/Tx BMC q BT {} /Value {size:.2} Tf\n", style.color);
         for (text, x, y) in runs {
-            let codes: Vec<_> = typeface.encode(&text).iter().map(|byte| format!("{byte:02X}")).collect();
-            content += &format!("1 0 0 1 {x:.2} {y:.2} Tm <{}> Tj\n", codes.concat());
+            let codes = HEXUPPER.encode(&typeface.encode(&text));
+            content += &format!("1 0 0 1 {x:.2} {y:.2} Tm <{codes}> Tj\n");
         }
         let resources = dictionary! {"Font" => dictionary! {"Value" => typeface.resource(document)}};
         Ok(self.finish(&(content + "ET Q EMC"), resources))

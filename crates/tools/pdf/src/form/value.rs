@@ -15,7 +15,7 @@ pub(super) enum Entry {
 
 impl Entry {
     pub(super) fn check(field: &Field<'_>, value: &Value) -> Result<Self, String> {
-        if field.has_flag(READ_ONLY) {
+        if field.has_flag(READ_ONLY) && !field.is_calculated() {
             return Err("is read-only; omit it".into());
         }
         match (field.kind, value) {

@@ -7,16 +7,7 @@ use super::{Glyph, text};
 fn spaced(text: &str, x: f64, y: f64, spacing: f64) -> Vec<Glyph> {
     let glyph = |(index, character): (usize, char)| {
         let x = x + index as f64 * (5.0 + spacing);
-        Glyph {
-            text: character.to_string().into(),
-            x,
-            y,
-            angle: 0.0,
-            width: 5.0,
-            size: 10.0,
-            is_letter_spaced: false,
-            replacement: None,
-        }
+        Glyph { text: character.to_string().into(), x, y, angle: 0.0, width: 5.0, size: 10.0, is_letter_spaced: false }
     };
     text.chars().enumerate().map(glyph).collect()
 }

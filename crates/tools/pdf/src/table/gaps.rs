@@ -1,14 +1,15 @@
-//! Finds further columns inside one column of a table: gaps that are at the same place in all of its lines.
+//! Finds further columns inside one column of a grid: gaps that are at the same place in all of its lines.
 
-use super::line::{CELL_GAP_EM, Word, gap_em, is_number};
+use super::kinds::is_number;
+use super::line::{CELL_GAP_EM, Word, gap_em};
 use super::piece::{Span, overlaps};
 
 /// The narrowest gap that divides columns, in a font whose spaces are narrower.
 const NARROW_GAP_EM: f64 = 0.45;
 /// Most lines above the columns with a title that spans them.
-const SPANNING_LINES_MAX: usize = 3;
+const SPANNING_LINES_MAX: usize = 5;
 /// The lines with numbers on both sides that show a gap without the help of titles.
-const NUMERIC_LINES_MIN: usize = 3;
+const NUMERIC_LINES_MIN: usize = 2;
 
 /// The columns inside one column.
 pub(super) struct Division {
@@ -44,7 +45,7 @@ fn extent(word: &Word) -> Span {
 }
 
 /// Whether all letters have the same width. A space is as wide then, and the spaces of several lines often lie below each other.
-fn is_typewritten(lines: &[Vec<&Word>]) -> bool {
+pub(super) fn is_typewritten(lines: &[Vec<&Word>]) -> bool {
     let width = |word: &&Word| {
         (word.bounds.right - word.bounds.left) / word.glyph.size / word.glyph.text.trim().chars().count().max(1) as f64
     };

@@ -5,12 +5,10 @@
 
 use super::UNKNOWN;
 use super::content::Canvas;
-use super::covers::{self, Cover};
-use super::font::{Fonts, clean};
-use super::markup;
+use super::font::clean;
 use super::matrix::Matrix;
-use super::shapes::Clips;
 use super::state::State;
+use super::visibility::{Ink, Shape};
 use crate::layout::Glyph;
 use crate::node::Node;
 use crate::unreadable::Unreadable;
@@ -28,68 +26,34 @@ pub(super) fn draw(canvas: &mut Canvas<'_>, page: Node<'_>, catalog: Node<'_>) -
         if !is_shown(annotation, &canvas.layers) {
             continue;
         }
-        let is_field = annotation.get("Subtype").name() == b"Widget" || annotation.inherited("FT").exists();
-        if is_field && hides_printed_text(annotation, &printed, canvas.fonts, catalog, resources)? {
-            canvas.doubts.insert("a form field lies over some of it, so a person may not see it");
-        }
-
-        canvas.can_hide_text = !is_field && covers::can_hide_text(annotation);
-        let (value, count) = (value(annotation), canvas.glyphs.len());
+        let value = value(annotation);
+        let first_glyph = canvas.glyphs.len();
+        let first_shape = canvas.painting.shapes.len();
         // A script formats the value, so only the picture shows what a person sees.
         let is_formatted = annotation.inherited("AA").get("F").exists() && !form.get("NeedAppearances").is_true();
         let is_note = annotation.get("Subtype").name() == b"FreeText";
         let note = is_note.then(|| annotation.get("Contents").text()).flatten();
-        let mut fallback = value.as_deref().or(note.as_deref());
-        if value.is_none() || is_formatted {
-            match draw_picture(canvas, annotation, rectangle, resources).map(|()| text_from(canvas, count)) {
-                Ok(shown) if shown.trim().is_empty() => {}
-                Ok(shown) if printed.has(&shown, rectangle) => fallback = None,
-                Ok(_) => continue,
-                Err(Unreadable::Damaged(_)) => fallback = fallback.or(Some(UNKNOWN)),
-                Err(other) => return Err(other),
-            }
-            canvas.discard_from(count);
+        let mut text = value.clone().or(note);
+
+        // The picture is always drawn, because its background may hide printed text.
+        match draw_picture(canvas, annotation, rectangle, resources).map(|()| text_from(canvas, first_glyph)) {
+            Ok(_) | Err(Unreadable::Damaged(_)) if value.is_some() && !is_formatted => {}
+            Ok(shown) if shown.trim().is_empty() => {}
+            Ok(shown) if printed.has(&shown, rectangle) => text = Some(shown),
+            Ok(_) => continue,
+            Err(Unreadable::Damaged(_)) => text = text.or_else(|| Some(UNKNOWN.to_owned())),
+            Err(other) => return Err(other),
         }
-        let fallback = fallback.filter(|text| !printed.has(text, rectangle));
-        canvas.glyphs.extend(fallback.into_iter().flat_map(|text| place(text, annotation, rectangle)));
+        canvas.discard_from(first_glyph);
+
+        let Some(text) = text else { continue };
+        if printed.has(&text, rectangle) {
+            canvas.painting.shapes.truncate(first_shape);
+        } else {
+            place(&text, annotation, rectangle).into_iter().for_each(|glyph| canvas.add_glyph(Ink::Value, glyph));
+        }
     }
     Ok(())
-}
-
-/// Whether `field` may hide printed text other than its own. It is drawn apart from the page, because its picture may be outdated.
-fn hides_printed_text(
-    field: Node<'_>,
-    printed: &Printed,
-    fonts: &mut Fonts,
-    catalog: Node<'_>,
-    resources: Node<'_>,
-) -> Result<bool, Unreadable> {
-    let Some(rectangle) = field.get("Rect").rectangle() else { return Ok(false) };
-    let below: Vec<Glyph> = within(&printed.drawn, rectangle).cloned().collect();
-    // The box below a check box is often a letter of a font with symbols.
-    let is_box = matches!(kind(field), Some(Kind::CheckBox | Kind::Radio))
-        && below.iter().filter(|glyph| !glyph.is_space()).count() == 1;
-    if below.is_empty() || is_box || value(field).is_some_and(|value| printed.has(&value, rectangle)) {
-        return Ok(false);
-    }
-
-    let mut canvas = Canvas::new(fonts, catalog);
-    canvas.glyphs.clone_from(&below);
-    match draw_picture(&mut canvas, field, rectangle, resources) {
-        // A viewer also draws only the intact part of a picture.
-        Ok(()) | Err(Unreadable::Damaged(_)) => {}
-        Err(other) => return Err(other),
-    }
-    let shown = text_from(&canvas, below.len());
-
-    let is_scribbled = canvas.take_doubt_about_lines().is_some();
-    let mut covers = canvas.covers;
-    covers.append(&mut canvas.possible_covers);
-    let is_redrawn = picture(field, rectangle).is_none() || catalog.get("AcroForm").get("NeedAppearances").is_true();
-    if is_redrawn && field.get("MK").get("BG").items().any(|part| part.number().is_some()) {
-        covers.push(Cover { place: rectangle, shape: None, clips: Clips::default(), glyph_count: below.len() });
-    }
-    Ok(!printed.has(&shown, rectangle) && (is_scribbled || !covers::hiding_text(&covers, &below, &[]).is_empty()))
 }
 
 fn text_from(canvas: &Canvas<'_>, first_glyph: usize) -> String {
@@ -98,23 +62,18 @@ fn text_from(canvas: &Canvas<'_>, first_glyph: usize) -> String {
 
 /// The glyphs of the page itself, from bottom to top. Some programs print a value there and also keep its field.
 #[derive(Default)]
-struct Printed {
-    drawn: Vec<Glyph>,
-    read: Vec<Glyph>,
-}
+struct Printed(Vec<Glyph>);
 
 impl Printed {
     fn new(canvas: &Canvas<'_>) -> Self {
-        let sorted = |mut glyphs: Vec<Glyph>| {
-            glyphs.sort_by(|a, b| a.y.total_cmp(&b.y));
-            glyphs
-        };
-        Self { drawn: sorted(canvas.glyphs.clone()), read: sorted(canvas.read_from(0)) }
+        let mut glyphs = canvas.read_from(0);
+        glyphs.sort_by(|a, b| a.y.total_cmp(&b.y));
+        Self(glyphs)
     }
 
     /// Whether the rectangle holds exactly this text, apart from spaces and a line to write on.
     fn has(&self, text: &str, rectangle: [f64; 4]) -> bool {
-        let mut within: Vec<_> = within(&self.read, rectangle).collect();
+        let mut within: Vec<_> = within(&self.0, rectangle).collect();
         within.sort_by(|a, b| b.y.total_cmp(&a.y).then(a.x.total_cmp(&b.x)));
         let counts = |character: &char| !character.is_whitespace() && *character != '_';
         !within.is_empty()
@@ -157,11 +116,19 @@ fn draw_picture(
     rectangle: [f64; 4],
     resources: Node<'_>,
 ) -> Result<(), Unreadable> {
-    if let Some((picture, fit)) = picture(annotation, rectangle) {
-        return canvas.draw_form(picture, resources, State::new(fit));
-    }
-    let Some(content) = markup::content(annotation, rectangle) else { return Ok(()) };
-    canvas.draw(content.into_bytes(), resources, State::new(Matrix::default()))
+    let is_translucent = annotation.get("Subtype").name() == b"Highlight"
+        || annotation.get("CA").number().is_some_and(|opacity| opacity < 1.0);
+    let Some((picture, fit)) = picture(annotation, rectangle) else {
+        // Viewers draw a filled box themselves.
+        if annotation.get("Subtype").name() == b"Square" && annotation.get("IC").items().next().is_some() {
+            canvas.painting.add_shape(Shape { place: rectangle, is_opaque: !is_translucent, color: None });
+        }
+        return Ok(());
+    };
+
+    let mut state = State::new(fit);
+    state.paint.confine(rectangle, !is_translucent);
+    canvas.draw_form(picture, resources, state)
 }
 
 /// The stored picture of an annotation, and the transformation with which it fills `rectangle`.
@@ -192,16 +159,7 @@ fn place(text: &str, field: Node<'_>, [left, bottom, right, top]: [f64; 4]) -> V
     let glyph = |(index, line): (usize, &str)| {
         let (x, y) = from_center.point(-width / 2.0, first_baseline - index as f64 * size);
         let width = width.min(line.chars().count() as f64 * size / 2.0);
-        Glyph {
-            text: clean(&format!(" {line} ")),
-            x,
-            y,
-            angle,
-            width,
-            size,
-            is_letter_spaced: false,
-            replacement: None,
-        }
+        Glyph { text: clean(&format!(" {line} ")), x, y, angle, width, size, is_letter_spaced: false }
     };
     lines.into_iter().enumerate().map(glyph).collect()
 }

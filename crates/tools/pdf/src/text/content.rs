@@ -1,23 +1,19 @@
-//! Follows the operators of a page and collects the glyphs and lines that they draw. [`hiding`] notes what may hide the glyphs.
+//! Follows the operators of a page and collects the glyphs, lines and shapes that they draw.
 //!
-//! Invisible text counts, because text recognition lays it over a scan. Layers that are switched off do not.
+//! Layers that are switched off draw nothing.
 
-mod hiding;
+use std::sync::Arc;
 
-use std::collections::BTreeSet;
-use std::rc::Rc;
-
-use lopdf::Object;
 use lopdf::content::Content;
+use lopdf::{Object, ObjectId};
 
-use super::backdrops::Backdrops;
-use super::covers::{self, Cover, Rectangle};
 use super::font::{Fonts, clean};
 use super::matrix::Matrix;
 use super::paths::Paths;
-use super::replacements::{Label, Replacements};
-use super::shapes::{Brush, Outline};
+use super::rectangle;
+use super::replacements::Replacements;
 use super::state::State;
+use super::visibility::{Image, Ink, Painting, Shape};
 use crate::layers::Layers;
 use crate::layout::Glyph;
 use crate::node::{DEPTH_MAX, Node, number};
@@ -34,6 +30,8 @@ const STACK_MAX: usize = 100_000;
 const END: &str = "EndOfContent";
 /// Operators without operands that some programs write directly after another operator.
 const ATTACHED: [&str; 6] = ["q", "Q", "BT", "ET", "EMC", "T*"];
+/// A thinner line is no background for text, in points.
+const BAND_WIDTH_MIN: f64 = 3.0;
 const MALFORMED: Unreadable = Damaged("its content is malformed");
 
 /// Collects the glyphs of one page.
@@ -41,28 +39,9 @@ pub(super) struct Canvas<'a> {
     /// As they are drawn.
     pub(super) glyphs: Vec<Glyph>,
     replacements: Replacements,
-    /// The reasons for which the text may be wrong.
-    pub(super) doubts: BTreeSet<&'static str>,
     pub(super) paths: Paths,
-    outline: Outline,
-    pub(super) covers: Vec<Cover>,
-    /// Whether the shapes and images that follow count as covers.
-    pub(super) can_hide_text: bool,
-    /// The images, and the shapes that are not white.
-    painted: Vec<Cover>,
-    images: Vec<Rectangle>,
-    opaque_images: Vec<Cover>,
-    /// The images, gradients, and masked, patterned or irregularly clipped shapes that are not faint.
-    pub(super) possible_covers: Vec<Cover>,
-    thin_covers: Vec<Cover>,
-    backdrops: Backdrops,
-    /// The glyphs that have the color of their background.
-    pub(super) concealed: Vec<Glyph>,
-    /// The glyphs that are white on bare paper.
-    pub(super) white: Vec<Glyph>,
-    transparent: Vec<Glyph>,
-    clipped: Vec<Glyph>,
-    pub(super) fonts: &'a mut Fonts,
+    pub(super) painting: Painting,
+    fonts: &'a mut Fonts,
     pub(super) layers: Layers,
     operation_count: usize,
     depth: usize,
@@ -75,17 +54,19 @@ struct Scope<'a> {
     saved: Vec<State>,
     spans: Vec<Span>,
     is_within_text: bool,
-    /// How the current path clips once it has ended.
-    clipping: Option<Brush>,
+}
+
+impl Scope<'_> {
+    fn is_shown(&self) -> bool {
+        !self.spans.iter().any(|span| span.is_in_hidden_layer)
+    }
 }
 
 /// Marked content.
 struct Span {
     first_glyph: usize,
-    /// The lengths of [`Canvas::noted`] at its start.
-    noted_counts: [usize; 4],
     /// The text that stands for all of its glyphs.
-    replacement: Option<Rc<str>>,
+    replacement: Option<Arc<str>>,
     is_in_hidden_layer: bool,
 }
 
@@ -101,21 +82,8 @@ impl<'a> Canvas<'a> {
         Self {
             glyphs: Vec::new(),
             replacements: Replacements::default(),
-            doubts: BTreeSet::new(),
             paths: Paths::default(),
-            outline: Outline::default(),
-            covers: Vec::new(),
-            can_hide_text: true,
-            painted: Vec::new(),
-            images: Vec::new(),
-            opaque_images: Vec::new(),
-            possible_covers: Vec::new(),
-            thin_covers: Vec::new(),
-            backdrops: Backdrops::default(),
-            concealed: Vec::new(),
-            white: Vec::new(),
-            transparent: Vec::new(),
-            clipped: Vec::new(),
+            painting: Painting::default(),
             fonts,
             layers,
             operation_count: 0,
@@ -131,7 +99,7 @@ impl<'a> Canvas<'a> {
         }
         let mut content = Vec::new();
         for part in page.get("Contents").items().filter(|part| part.exists()) {
-            content.extend(self.content(part)?);
+            content.extend(part.data()?);
             content.push(b'\n');
             if content.len() > STREAM_BYTES_MAX {
                 return Err(Unreadable::TooComplex);
@@ -154,31 +122,23 @@ impl<'a> Canvas<'a> {
             return Err(Damaged("a part of it contains itself"));
         }
         state.transformation = form.get("Matrix").numbers().map(Matrix).unwrap_or_default().then(state.transformation);
-        let corners = |[left, bottom, right, top]: [f64; 4]| {
-            [(left, bottom), (right, bottom), (right, top), (left, top)].map(|(x, y)| state.transformation.point(x, y))
-        };
-        let bounds = form.get("BBox").rectangle().and_then(|bounds| covers::rectangle(&corners(bounds)));
-        state.paint.enter_form(bounds);
+        if let Some(bounds) = form.get("BBox").rectangle() {
+            let corners = rectangle::corners(bounds, state.transformation);
+            state.paint.confine(rectangle::around(corners), rectangle::with_corners(&corners).is_some());
+        }
         if form.get("Group").exists() {
             state.paint.enter_group();
         }
 
-        let content = self.content(form)?;
+        let content = form.data()?;
         self.depth += 1;
         let result = self.draw(content, form.get("Resources").or(resources), state);
         self.depth -= 1;
         result
     }
 
-    fn content(&mut self, stream: Node<'_>) -> Result<Vec<u8>, Unreadable> {
-        let data = stream.unverified_data()?;
-        self.doubts.extend(data.has_wrong_checksum.then_some("its data has a wrong checksum"));
-        Ok(data.bytes)
-    }
-
-    pub(super) fn draw(&mut self, mut content: Vec<u8>, resources: Node<'_>, state: State) -> Result<(), Unreadable> {
-        let mut scope =
-            Scope { resources, state, saved: Vec::new(), spans: Vec::new(), is_within_text: false, clipping: None };
+    fn draw(&mut self, mut content: Vec<u8>, resources: Node<'_>, state: State) -> Result<(), Unreadable> {
+        let mut scope = Scope { resources, state, saved: Vec::new(), spans: Vec::new(), is_within_text: false };
         content.extend(format!("\n{END}").bytes());
         for operation in Content::decode_iter(&content) {
             let operation = operation.map_err(|_| MALFORMED)?;
@@ -202,8 +162,8 @@ impl<'a> Canvas<'a> {
         let resources = scope.resources;
         let resource = |kind: &str, name: &[u8]| resources.get(kind).get(name);
         scope.state.apply(operator, operands).ok_or(MALFORMED)?;
-        self.follow_paint(operator, operands, scope);
-        self.outline.apply(operator, operands, scope.state.transformation);
+        scope.state.paint.apply(operator, operands, resources);
+        self.follow_path(operator, scope);
         self.paths.apply(operator, operands, scope.state.transformation);
         match (operator, operands) {
             ("q", _) => scope.saved.push(scope.state.clone()),
@@ -214,7 +174,6 @@ impl<'a> Canvas<'a> {
                 self.select_font(resource("Font", name), number(size), scope)?;
             }
             ("gs", [.., Object::Name(name)]) => {
-                scope.state.paint.apply_settings(resource("ExtGState", name));
                 if let [font, size] = resource("ExtGState", name).get("Font").items().collect::<Vec<_>>()[..] {
                     self.select_font(font, size.number(), scope)?;
                 }
@@ -233,10 +192,11 @@ impl<'a> Canvas<'a> {
                 if object.get("Subtype").name() == b"Form" {
                     self.draw_form(object, resources, scope.state.clone())?;
                 } else {
-                    self.note_image(object, scope);
+                    let id = resources.get("XObject").entry(name).and_then(|entry| entry.as_reference().ok());
+                    self.draw_image(object, id, scope);
                 }
             }
-            ("BI", [image @ Object::Stream(_)]) => self.note_image(resources.resolve(image), scope),
+            ("BI", [image @ Object::Stream(_)]) => self.draw_image(resources.resolve(image), None, scope),
             ("BMC" | "BDC", _) => {
                 let properties = match operands.get(1).unwrap_or(&Object::Null) {
                     Object::Name(name) => resource("Properties", name),
@@ -245,7 +205,6 @@ impl<'a> Canvas<'a> {
                 let replacement = self.read_replacement(properties.get("ActualText"))?;
                 scope.spans.push(Span {
                     first_glyph: self.glyphs.len(),
-                    noted_counts: self.noted().map(|glyphs| glyphs.len()),
                     replacement,
                     is_in_hidden_layer: self.layers.hides(properties),
                 });
@@ -260,6 +219,44 @@ impl<'a> Canvas<'a> {
             _ => {}
         }
         Ok(())
+    }
+
+    /// Clips to the current path, or notes how it is painted. It must come before the operator ends the path.
+    fn follow_path(&mut self, operator: &str, scope: &mut Scope<'_>) {
+        let paint = scope.state.paint;
+        let shape = match (operator, self.paths.extent) {
+            ("W" | "W*", Some(extent)) => return scope.state.paint.confine(extent, self.paths.is_rectangle()),
+            ("f" | "F" | "f*" | "B" | "B*" | "b" | "b*", Some(place)) if self.paths.is_rectangle() => {
+                Shape { place, is_opaque: paint.fills_opaquely(), color: paint.color() }
+            }
+            ("f" | "F" | "f*" | "B" | "B*" | "b" | "b*", Some(extent)) => Shape::irregular(extent),
+            ("S" | "s", Some(extent)) => {
+                let width = paint.line_width * scope.state.transformation.mean_scale();
+                if width < BAND_WIDTH_MIN {
+                    return;
+                }
+                Shape::irregular(rectangle::widened(extent, width / 2.0))
+            }
+            ("sh", _) => Shape::irregular(paint.clip),
+            _ => return,
+        };
+        if scope.is_shown() {
+            self.painting.add_shape(Shape { place: rectangle::intersection(shape.place, paint.clip), ..shape });
+        }
+    }
+
+    fn draw_image(&mut self, image: Node<'_>, id: Option<ObjectId>, scope: &Scope<'_>) {
+        if !scope.is_shown() || self.layers.hides(image.get("OC")) {
+            return;
+        }
+
+        let is_stencil = image.get("ImageMask").or(image.get("IM")).is_true();
+        let has_alpha = image.get("SMaskInData").number().is_some_and(|mode| mode > 0.0);
+        let has_gaps = is_stencil || has_alpha || image.get("SMask").or(image.get("Mask")).exists();
+        let corners = rectangle::corners([0.0, 0.0, 1.0, 1.0], scope.state.transformation);
+        let is_opaque = scope.state.paint.is_opaque() && !has_gaps && rectangle::with_corners(&corners).is_some();
+        let place = rectangle::intersection(rectangle::around(corners), scope.state.paint.clip);
+        self.painting.add_image(Image { place, id }, is_opaque);
     }
 
     fn select_font(&mut self, font: Node<'_>, size: Option<f64>, scope: &mut Scope<'_>) -> Result<(), Unreadable> {
@@ -280,14 +277,11 @@ impl<'a> Canvas<'a> {
                 continue;
             };
             for character in font.characters(codes) {
-                self.doubts.extend(character.doubt);
                 let glyph = scope.state.place(&font, &character);
                 if glyph.size > 0.0 && !glyph.text.is_empty() {
-                    self.note_glyph(&glyph, scope);
-                    self.glyphs.push(glyph);
+                    self.add_glyph(scope.state.paint.ink(&glyph), glyph);
                 }
-                let noted_count: usize = self.noted().iter().map(|glyphs| glyphs.len()).sum();
-                if self.glyphs.len().max(noted_count) > GLYPHS_MAX {
+                if self.glyphs.len() > GLYPHS_MAX {
                     return Err(Unreadable::TooComplex);
                 }
             }
@@ -296,34 +290,37 @@ impl<'a> Canvas<'a> {
     }
 
     /// Its bytes count as operations, because any number of spans can name the same long text.
-    fn read_replacement(&mut self, stated: Node<'_>) -> Result<Option<Rc<str>>, Unreadable> {
+    fn read_replacement(&mut self, stated: Node<'_>) -> Result<Option<Arc<str>>, Unreadable> {
         self.operation_count += match stated.object {
             Object::String(bytes, _) => bytes.len(),
             Object::Stream(_) => stated.data()?.len(),
             _ => return Ok(None),
         };
-        Ok(stated.text().map(|text| clean(&text)))
+        // Layout programs state a control character for a tab or an indent.
+        Ok(stated.text().map(|text| clean(&text.replace(char::is_control, " "))))
     }
 
-    /// The copies of the glyphs that were invisible when they were drawn.
-    fn noted(&mut self) -> [&mut Vec<Glyph>; 4] {
-        [&mut self.clipped, &mut self.transparent, &mut self.concealed, &mut self.white]
+    /// Whether `next` is another text than the one that was just cut off. A label in two colors is drawn twice instead.
+    fn follows_cut_text(&self, next: &Glyph) -> bool {
+        let count = self.painting.inks.iter().rev().take_while(|ink| matches!(ink, Ink::Clipped)).count();
+        let first_cut = self.glyphs.get(self.glyphs.len() - count);
+        first_cut.is_some_and(|cut| cut.text != next.text || (cut.x - next.x).hypot(cut.y - next.y) > cut.width / 4.0)
+    }
+
+    pub(super) fn add_glyph(&mut self, ink: Ink, glyph: Glyph) {
+        // A cell of a spreadsheet cuts its text off where that of the next cell begins.
+        if matches!(ink, Ink::Painted(_)) && self.follows_cut_text(&glyph) {
+            self.painting.inks.push(ink);
+            self.glyphs.push(Glyph { text: " ".into(), width: 0.0, ..glyph });
+        }
+        self.painting.inks.push(ink);
+        self.glyphs.push(glyph);
     }
 
     fn end_span(&mut self, span: Span) {
         if span.omits_glyphs() {
             self.discard_from(span.first_glyph);
         } else if let Some(text) = span.replacement {
-            let mut visit_count = self.glyphs.len() - span.first_glyph;
-            if let Some(label) = Label::new(&self.glyphs[span.first_glyph..], &text) {
-                label.put_on(&mut self.glyphs[span.first_glyph..]);
-                for (glyphs, count) in self.noted().into_iter().zip(span.noted_counts) {
-                    visit_count += glyphs.len() - count;
-                    label.put_on(&mut glyphs[count..]);
-                }
-            }
-            // Nested spans visit the same glyphs again.
-            self.operation_count += visit_count;
             self.replacements.add(span.first_glyph..self.glyphs.len(), text);
         }
     }
@@ -331,12 +328,13 @@ impl<'a> Canvas<'a> {
     /// Removes the glyphs from this index on.
     pub(super) fn discard_from(&mut self, first_glyph: usize) {
         self.glyphs.truncate(first_glyph);
+        self.painting.discard_from(first_glyph);
         self.replacements.forget_from(first_glyph);
     }
 
-    /// The glyphs from this index on, as they are to be read.
+    /// The glyphs from this index on that the page shows, as they are to be read.
     pub(super) fn read_from(&self, first_glyph: usize) -> Vec<Glyph> {
-        self.replacements.apply(&self.glyphs, first_glyph)
+        self.replacements.apply(&self.glyphs, first_glyph, |index| self.painting.shows(index, &self.glyphs[index]))
     }
 }
 

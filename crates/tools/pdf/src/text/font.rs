@@ -10,6 +10,7 @@ mod unicode;
 
 use std::collections::HashMap;
 use std::rc::Rc;
+use std::sync::Arc;
 
 use read_fonts::ps::agl;
 
@@ -19,20 +20,17 @@ use composite::Composite;
 use simple::Simple;
 pub(crate) use standard::Standard;
 
-const DAMAGED_TABLE: &str = "a font has a damaged table of characters";
 /// The endings with which TeX names the sizes of a mathematical sign.
 const SIZES: [&str; 6] = ["bigg", "Bigg", "big", "Big", "display", "text"];
 
 #[derive(Clone)]
 pub(super) struct Character {
     /// It is empty if the glyph is only a part of another character.
-    pub(super) text: Rc<str>,
+    pub(super) text: Arc<str>,
     /// The advance as a multiple of the font size.
     pub(super) width: f64,
     /// Whether word spacing applies.
     pub(super) is_word_separator: bool,
-    /// The reason for which the text may be wrong.
-    pub(super) doubt: Option<&'static str>,
 }
 
 pub(super) enum Font {
@@ -82,7 +80,7 @@ impl Font {
 }
 
 /// The text of a glyph without invisible characters. A soft hyphen that is drawn is a hyphen.
-pub(super) fn clean(text: &str) -> Rc<str> {
+pub(super) fn clean(text: &str) -> Arc<str> {
     let visible = |character| match character {
         '\u{ad}' => Some('-'),
         '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{feff}' => None,
@@ -93,7 +91,7 @@ pub(super) fn clean(text: &str) -> Rc<str> {
     text.chars().filter_map(visible).collect::<String>().into()
 }
 
-fn text_or_unknown(text: Option<String>) -> Rc<str> {
+fn text_or_unknown(text: Option<String>) -> Arc<str> {
     clean(text.as_deref().unwrap_or(UNKNOWN))
 }
 

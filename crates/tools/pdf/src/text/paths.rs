@@ -4,16 +4,16 @@
 
 use lopdf::Object;
 
-use super::covers::{self, Rectangle};
 use super::matrix::Matrix;
+use super::rectangle::{self, Point, Rectangle};
 use super::state::numbers;
+use crate::node::number;
 
 /// The widest filled shape that is a line, in points.
 const THICKNESS_MAX: f64 = 3.0;
 /// Most lines on a page, and most points in a path. A page with more is a drawing.
 const STROKES_MAX: usize = 200_000;
 
-type Point = (f64, f64);
 /// The ends of a line, in the coordinates of the page.
 pub(crate) type Stroke = [Point; 2];
 
@@ -22,10 +22,13 @@ pub(super) struct Paths {
     pub(super) strokes: Vec<Stroke>,
     /// The parts of the path that is not yet painted. A curve starts a new part.
     parts: Vec<Vec<Point>>,
+    /// A rectangle around that path.
+    pub(super) extent: Option<Rectangle>,
 }
 
 impl Paths {
     pub(super) fn apply(&mut self, operator: &str, operands: &[Object], to_page: Matrix) {
+        self.follow_extent(operator, operands, to_page);
         let end = || numbers(operands).map(|[x, y]| to_page.point(x, y));
         let has_room = self.parts.len().max(self.strokes.len()) < STROKES_MAX;
         match operator {
@@ -50,11 +53,31 @@ impl Paths {
         }
     }
 
-    /// The path that is not yet painted, if it is one rectangle.
-    pub(super) fn rectangle(&self) -> Option<Rectangle> {
-        let [corners] = &self.parts[..] else { return None };
+    fn follow_extent(&mut self, operator: &str, operands: &[Object], to_page: Matrix) {
+        let mut include = |point| {
+            self.extent = Some(rectangle::including(self.extent.unwrap_or(rectangle::around([point])), point));
+        };
+        match (operator, numbers(operands)) {
+            ("re", Some([x, y, width, height])) => {
+                rectangle::corners([x, y, x + width, y + height], to_page).into_iter().for_each(include);
+            }
+            // A curve stays between its control points.
+            ("m" | "l" | "c" | "v" | "y", _) => {
+                for (x, y) in operands.as_chunks().0.iter().filter_map(|[x, y]| number(x).zip(number(y))) {
+                    include(to_page.point(x, y));
+                }
+            }
+            ("S" | "s" | "B" | "B*" | "b" | "b*" | "f" | "F" | "f*" | "n", _) => self.extent = None,
+            _ => {}
+        }
+    }
+
+    /// Whether the path that is not yet painted is one rectangle.
+    pub(super) fn is_rectangle(&self) -> bool {
+        let [corners] = &self.parts[..] else { return false };
         // A program may close a rectangle that is closed already.
-        covers::rectangle(if corners.len() == 6 && corners[4] == corners[5] { &corners[..5] } else { corners })
+        let corners = if corners.len() == 6 && corners[4] == corners[5] { &corners[..5] } else { corners };
+        rectangle::with_corners(corners).is_some()
     }
 
     fn close(&mut self) {

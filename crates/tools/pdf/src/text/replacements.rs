@@ -2,12 +2,10 @@
 //!
 //! That happens last, because only the glyphs as they are drawn show whether a person sees them.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Range;
-use std::rc::Rc;
+use std::sync::Arc;
 
-use super::UNKNOWN;
-use crate::layout::{Glyph, TextSummary};
+use crate::layout::Glyph;
 
 /// In the order of drawing. They do not overlap.
 #[derive(Default)]
@@ -16,12 +14,12 @@ pub(super) struct Replacements(Vec<Replacement>);
 struct Replacement {
     /// The indexes of the drawn glyphs.
     glyphs: Range<usize>,
-    text: Rc<str>,
+    text: Arc<str>,
 }
 
 impl Replacements {
     /// Lets `text` stand for the latest `glyphs`, instead of any text that stood for a part of them.
-    pub(super) fn add(&mut self, glyphs: Range<usize>, text: Rc<str>) {
+    pub(super) fn add(&mut self, glyphs: Range<usize>, text: Arc<str>) {
         self.forget_from(glyphs.start);
         self.0.push(Replacement { glyphs, text });
     }
@@ -30,16 +28,21 @@ impl Replacements {
         self.0.truncate(self.count_before(first_glyph));
     }
 
-    /// The `drawn` glyphs from `first_glyph` on, with one glyph for each replacement.
-    pub(super) fn apply(&self, drawn: &[Glyph], first_glyph: usize) -> Vec<Glyph> {
+    /// The `drawn` glyphs from `first_glyph` on whose index `is_shown`, with one glyph for each replacement. A replacement does
+    /// not stand for glyphs of which some are hidden.
+    pub(super) fn apply(&self, drawn: &[Glyph], first_glyph: usize, is_shown: impl Fn(usize) -> bool) -> Vec<Glyph> {
+        let shown = |indexes: Range<usize>| indexes.filter(|index| is_shown(*index)).map(|index| drawn[index].clone());
         let mut read = Vec::new();
         let mut next = first_glyph;
         for Replacement { glyphs, text } in &self.0[self.count_before(first_glyph)..] {
-            read.extend_from_slice(&drawn[next..glyphs.start]);
-            read.extend(joined(&drawn[glyphs.clone()], text));
-            next = glyphs.end;
+            let is_whole = glyphs.clone().all(|index| drawn[index].is_space() || is_shown(index));
+            if is_whole && glyphs.clone().any(&is_shown) {
+                read.extend(shown(next..glyphs.start));
+                read.extend(joined(&drawn[glyphs.clone()], text));
+                next = glyphs.end;
+            }
         }
-        read.extend_from_slice(&drawn[next..]);
+        read.extend(shown(next..drawn.len()));
         read
     }
 
@@ -48,62 +51,8 @@ impl Replacements {
     }
 }
 
-/// What a replacement makes of its drawn glyphs, so that its own meaning decides about a warning. Their characters are often
-/// unknown.
-pub(super) enum Label {
-    /// Each of those with ink is this character.
-    Character(Rc<str>),
-    /// They are parts of this text.
-    Part(TextSummary),
-    /// They are only spaces, but stand for this text.
-    Placeholder(TextSummary),
-}
-
-impl Label {
-    /// `None` if the `drawn` glyphs spell `text` themselves.
-    pub(super) fn new(drawn: &[Glyph], text: &str) -> Option<Self> {
-        let has_ink = |character: &char| !character.is_whitespace();
-        let spelled = drawn.iter().flat_map(|glyph| glyph.text.chars()).filter(has_ink);
-        if spelled.eq(text.chars().filter(has_ink)) {
-            return None;
-        }
-
-        let text = text.trim();
-        let Some(summary) = summarize(text) else { return Some(Self::Character(" ".into())) };
-        Some(match drawn.iter().filter(|glyph| !glyph.is_space()).count() {
-            0 => Self::Placeholder(summary),
-            1 if text.chars().count() == 1 => Self::Character(text.into()),
-            _ => Self::Part(summary),
-        })
-    }
-
-    pub(super) fn put_on(&self, glyphs: &mut [Glyph]) {
-        for glyph in glyphs {
-            match self {
-                Self::Character(_) if glyph.is_space() => {}
-                Self::Character(character) => {
-                    glyph.text = Rc::clone(character);
-                    glyph.replacement = None;
-                }
-                Self::Part(summary) => glyph.replacement = Some(*summary),
-                Self::Placeholder(summary) => {
-                    glyph.text = UNKNOWN.into();
-                    glyph.replacement = Some(*summary);
-                }
-            }
-        }
-    }
-}
-
-/// `None` if `text` is empty.
-fn summarize(text: &str) -> Option<TextSummary> {
-    let mut hasher = DefaultHasher::new();
-    text.hash(&mut hasher);
-    Some(TextSummary { hash: hasher.finish(), first: text.chars().next()?, last: text.chars().next_back()? })
-}
-
 /// One glyph with `text` that covers the first line of `glyphs`.
-fn joined(glyphs: &[Glyph], text: &Rc<str>) -> Option<Glyph> {
+fn joined(glyphs: &[Glyph], text: &Arc<str>) -> Option<Glyph> {
     let first = glyphs.first()?;
     let (sine, cosine) = first.angle.sin_cos();
     let mut start = 0.0;
@@ -123,5 +72,5 @@ fn joined(glyphs: &[Glyph], text: &Rc<str>) -> Option<Glyph> {
     let shift = start - (base.x - first.x) * cosine - (base.y - first.y) * sine;
     let x = base.x + shift * cosine;
     let y = base.y + shift * sine;
-    Some(Glyph { text: Rc::clone(text), x, y, width: end - start, ..*base })
+    Some(Glyph { text: Arc::clone(text), x, y, width: end - start, ..*base })
 }

@@ -4,10 +4,9 @@ use std::rc::Rc;
 
 use lopdf::Object;
 
-use super::covers::Paint;
 use super::font::{Character, Font};
 use super::matrix::Matrix;
-use super::shapes::Clips;
+use super::paint::Paint;
 use crate::layout::Glyph;
 use crate::node::number;
 
@@ -18,8 +17,6 @@ pub(super) struct State {
     pub(super) font: Option<Rc<Font>>,
     pub(super) font_size: f64,
     pub(super) paint: Paint,
-    /// The clipping paths that are no rectangles.
-    pub(super) clips: Clips,
     /// The position of the next glyph, and the start of its line.
     cursor: Matrix,
     line: Matrix,
@@ -36,8 +33,7 @@ impl State {
             transformation,
             font: None,
             font_size: 0.0,
-            paint: Paint::OPAQUE,
-            clips: Clips::default(),
+            paint: Paint::INITIAL,
             cursor: Matrix::default(),
             line: Matrix::default(),
             character_spacing: 0.0,
@@ -112,7 +108,6 @@ impl State {
             width: character.width * length,
             size,
             is_letter_spaced: self.character_spacing / self.font_size > 0.02,
-            replacement: None,
         }
     }
 }

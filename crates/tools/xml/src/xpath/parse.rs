@@ -170,7 +170,9 @@ impl<'a> Parser<'a> {
         if let Some(rest) = self.rest.strip_prefix(':') {
             self.rest = rest;
             let local = if self.take("*") { None } else { Some(self.name().ok_or_else(|| self.expected("a name"))?) };
-            return Ok(Test::Qualified(self.prefixes.uri(name)?, local));
+            let uri = self.prefixes.uri(name)?;
+            local.map_or(Ok(()), |local| self.prefixes.check_case(local, axis == Axis::Attribute))?;
+            return Ok(Test::Qualified(uri, local));
         }
         if self.take("(") {
             let test = match name {
@@ -184,6 +186,9 @@ impl<'a> Parser<'a> {
         }
         if !matches!(axis, Axis::Attribute | Axis::Namespace) {
             self.prefixes.check_plain(name)?;
+        }
+        if axis != Axis::Namespace {
+            self.prefixes.check_case(name, axis == Axis::Attribute)?;
         }
         Ok(Test::Plain(name))
     }

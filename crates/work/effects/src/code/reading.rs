@@ -44,9 +44,9 @@ pub(crate) async fn read_definitions(
     };
     let definitions = workflows.into_iter().map(|described| definition(&call, &unimported, described));
     definitions
-        .collect::<Result<_, _>>()
+        .collect::<Result<_, fleet_code::MissingNamespace>>()
         .map(|definitions| CodeDefinitions { definitions, warnings })
-        .map_err(|why| ErrorObject::standard("configuration", 400, "Workflow not valid", why))
+        .map_err(|why| ErrorObject::standard("configuration", 400, "Workflow not valid", why.to_string()))
 }
 
 /// The response of a new process to `message`, and the warnings in its log.

@@ -61,10 +61,10 @@ pub enum Admission {
 
 /// The lines of all connections of a source, by name. A cheap handle.
 #[derive(Clone, Debug, Default)]
-pub struct Gates(Arc<Shared>);
+pub struct Gates(Arc<WaitingLines>);
 
 #[derive(Debug, Default)]
-struct Shared {
+struct WaitingLines {
     lines: Mutex<HashMap<String, Line>>,
     changed: Notify,
 }

@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use fleet_core::media::essence;
 use fleet_core::{Clock, Timestamp, site_clock};
-use fleet_tool_api::{WarningKind, with_warnings};
 use fleet_workflow::connector::{self, Action, Body, Connector, Reply, Request, Run};
 use fleet_workflow::dsl::call::connection::CONNECTION;
 use fleet_workflow::machine::effect::tool::ToolRequest;
@@ -119,8 +118,8 @@ impl OperationCall<'_> {
         request.is_anonymous = true;
         request.number += 1;
 
-        let patience = COMPARISON_TIME_MAX.min(self.deadline.saturating_since(site_clock().now()) / 2);
-        let anonymous = tokio::time::timeout(patience, self.send(&request)).await;
+        let time_limit = COMPARISON_TIME_MAX.min(self.deadline.saturating_since(site_clock().now()) / 2);
+        let anonymous = tokio::time::timeout(time_limit, self.send(&request)).await;
         if matches!(anonymous, Ok(Ok(received)) if needs_login(response, &received.reply.value)) {
             return Ok(Value::Null);
         }
@@ -128,7 +127,7 @@ impl OperationCall<'_> {
         // A connection whose secret was refused must keep that state.
         self.has_sent_credential = false;
         let text = "the secret is not verified, because the server has not refused a request without it";
-        Ok(with_warnings(json!({}), [WarningKind::Unconfirmed.warning(text)]))
+        Ok(json!({ "warnings": [text], "warningDetails": [{ "kind": "unconfirmed", "text": text, "place": null }] }))
     }
 
     /// Every action but [`Action::Save`] discards the `download` of the previous one.

@@ -36,8 +36,8 @@ impl Opened<'_> {
 
         // The error must reach the workflow before the timeout of its task does.
         let time_left = context.deadline.map(|deadline| deadline.saturating_since(site_clock().now()));
-        let patience = time_left.map_or(TESTED_WITHIN, |left| TESTED_WITHIN.min(left / 2));
-        let test = tokio::time::timeout(patience, Box::pin(self.test(path, http, context)));
+        let time_limit = time_left.map_or(TESTED_WITHIN, |left| TESTED_WITHIN.min(left / 2));
+        let test = tokio::time::timeout(time_limit, Box::pin(self.test(path, http, context)));
         if let Ok(Ok(Err(error))) = while_allowed(context.clone(), context.deadline, test).await {
             self.report(Some(&error)).await;
         }

@@ -78,6 +78,7 @@ impl Effects {
         secret: &str,
     ) -> Result<EffectReport, ErrorObject> {
         let mut arguments = self.inner.secrets.object(context.job, secret).await?;
+        arguments.retain(|_, value| !value.is_null());
         let mask =
             Mask::of(arguments.iter().filter(|(name, _)| !NAMED_IN_ERRORS.contains(&name.as_str())).map(|pair| pair.1));
         for (name, value) in request.arguments.expose().as_object().cloned().unwrap_or_default() {

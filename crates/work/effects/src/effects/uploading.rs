@@ -2,7 +2,6 @@
 
 use fleet_core::upload::Upload;
 use fleet_effect_api::{EffectContext, EffectReport};
-use fleet_tool_api::Warning;
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::{ErrorObject, Outcome, ProcessWarning};
 
@@ -20,7 +19,6 @@ impl Effects {
         context: EffectContext,
         effect: &Effect,
         uploads: Vec<Upload>,
-        warning: Option<Warning>,
     ) -> EffectReport {
         let deadline = self.call_deadline(&context, None);
         let copies = match while_allowed(context.clone(), Some(deadline), self.fetch_uploads(&context, uploads)).await {
@@ -29,7 +27,7 @@ impl Effects {
             Err(stop) => return stop.report(),
         };
 
-        let has_unsent = warning.is_none() && sends_reference(effect);
+        let has_unsent = sends_reference(effect);
         let mut effect = effect.clone();
         copies.iter().for_each(|copy| copy.insert_into(&mut effect));
         let mut report = Box::pin(self.open_and_run(context, &effect)).await;
@@ -40,11 +38,6 @@ impl Effects {
             }
         }
 
-        if let (Some(warning), Ok(Outcome::Ok(result))) = (warning, &mut report.outcome)
-            && result.is_object()
-        {
-            warning.add_to(result);
-        }
         if matches!(report.outcome, Ok(Outcome::Ok(_))) && has_unsent {
             report.warnings.push(ProcessWarning::UnsentUpload);
         }

@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use std::fmt::Write;
 
 use aws_lc_rs::digest::{SHA256, SHA512_256, digest};
+use data_encoding::HEXLOWER;
 use encoding_rs::mem::{decode_latin1, encode_latin1_lossy};
 use fleet_workflow::expr::uri::encode;
 use fleet_workflow::machine::event::ErrorObject;
@@ -65,7 +66,7 @@ pub(crate) fn client_nonce() -> Result<String, ErrorObject> {
     let mut bytes = [0; 16];
     aws_lc_rs::rand::fill(&mut bytes)
         .map_err(|_| ErrorObject::standard("runtime", 500, "no randomness", "the system gave no random bytes"))?;
-    Ok(hexadecimal(&bytes))
+    Ok(HEXLOWER.encode(&bytes))
 }
 
 /// The header for the preferred supported digest challenge in `headers`, if there is one. If the server has already
@@ -257,18 +258,11 @@ impl Hash {
     /// The hash of `bytes` in hexadecimal.
     fn of(self, bytes: &[u8]) -> String {
         match self {
-            Self::Md5 => hexadecimal(&Md5::digest(bytes)),
-            Self::Sha256 => hexadecimal(digest(&SHA256, bytes).as_ref()),
-            Self::Sha512Truncated => hexadecimal(digest(&SHA512_256, bytes).as_ref()),
+            Self::Md5 => HEXLOWER.encode(&Md5::digest(bytes)),
+            Self::Sha256 => HEXLOWER.encode(digest(&SHA256, bytes).as_ref()),
+            Self::Sha512Truncated => HEXLOWER.encode(digest(&SHA512_256, bytes).as_ref()),
         }
     }
-}
-
-fn hexadecimal(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::with_capacity(bytes.len() * 2), |mut text, byte| {
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_core::ErrorKind;
 use fleet_core::error::chain;
 use fleet_core::text::cut;
 use fleet_oauth::{Exchange, Issued};
@@ -59,20 +60,21 @@ impl JsonClient {
     /// The JSON at `address`.
     ///
     /// # Errors
-    /// The reason, for people.
-    pub async fn get(&self, address: &str, authorization: Option<String>) -> Result<Value, String> {
+    /// If the service cannot be reached, refuses the request, or responds with something else.
+    pub async fn get(&self, address: &str, authorization: Option<String>) -> Result<Value, JsonRequestError> {
         let (status, body) = Self::send(self.0.get(address), address, authorization).await?;
         if !status.is_success() {
             return Err(refusal(address, status, &String::from_utf8_lossy(&body)));
         }
-        serde_json::from_slice(&body).map_err(|error| format!("{address} did not respond with JSON: {error}"))
+        serde_json::from_slice(&body)
+            .map_err(|error| JsonRequestError::NotJson { address: address.to_owned(), cause: error })
     }
 
     /// The tokens that the provider at `address` issues for `exchange`.
     ///
     /// # Errors
-    /// The reason, for people.
-    pub async fn exchange(&self, address: &str, exchange: &Exchange) -> Result<Issued, String> {
+    /// If the service cannot be reached, refuses the request, or responds with something else.
+    pub async fn exchange(&self, address: &str, exchange: &Exchange) -> Result<Issued, JsonRequestError> {
         let request = self.0.post(address).header(header::CONTENT_TYPE, Exchange::CONTENT_TYPE).body(exchange.form());
         let (status, body) = Self::send(request, address, exchange.authorization()).await?;
         exchange.read(status.as_u16(), &body).map_err(|denial| match denial.error.as_str() {
@@ -85,9 +87,9 @@ impl JsonClient {
         mut request: RequestBuilder,
         address: &str,
         authorization: Option<String>,
-    ) -> Result<(StatusCode, Vec<u8>), String> {
+    ) -> Result<(StatusCode, Vec<u8>), JsonRequestError> {
         if !Self::accepts(address) {
-            return Err(format!("{address} is not an address with https"));
+            return Err(JsonRequestError::Unencrypted(address.to_owned()));
         }
         if let Some(authorization) = authorization {
             request = request.header(header::AUTHORIZATION, authorization);
@@ -97,18 +99,63 @@ impl JsonClient {
             .header(header::ACCEPT, "application/json")
             .send()
             .await
-            .map_err(|error| chain(&error))?;
+            .map_err(JsonRequestError::Network)?;
         let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(|error| chain(&error))? {
+        while let Some(chunk) = response.chunk().await.map_err(JsonRequestError::Network)? {
             body.extend_from_slice(&chunk);
             if body.len() > RESPONSE_BYTES_MAX {
-                return Err(format!("{address} responded with more than {RESPONSE_BYTES_MAX} bytes"));
+                return Err(JsonRequestError::TooLarge(address.to_owned()));
             }
         }
         Ok((response.status(), body))
     }
 }
 
-fn refusal(address: &str, status: StatusCode, text: &str) -> String {
-    format!("{address} responded with {status}: {}", cut(text, EXCERPT_BYTES_MAX))
+fn refusal(address: &str, status: StatusCode, text: &str) -> JsonRequestError {
+    JsonRequestError::Refused { address: address.to_owned(), status, excerpt: cut(text, EXCERPT_BYTES_MAX).to_owned() }
+}
+
+/// Why a request of a [`JsonClient`] has failed.
+#[derive(Debug, thiserror::Error)]
+pub enum JsonRequestError {
+    /// The client sends nothing to this address.
+    #[error("{0} is not an address with https")]
+    Unencrypted(String),
+    /// The connection has failed, or the response is late.
+    #[error("{}", chain(.0))]
+    Network(reqwest::Error),
+    /// The response from this address is above the limit.
+    #[error("{0} responded with more than {RESPONSE_BYTES_MAX} bytes")]
+    TooLarge(String),
+    /// The service has refused the request.
+    #[error("{address} responded with {status}: {excerpt}")]
+    Refused {
+        /// The address of the request.
+        address: String,
+        /// The status of the response.
+        status: StatusCode,
+        /// The beginning of its reason.
+        excerpt: String,
+    },
+    /// The response has another format.
+    #[error("{address} did not respond with JSON: {cause}")]
+    NotJson {
+        /// The address of the request.
+        address: String,
+        /// The error of the parser.
+        cause: serde_json::Error,
+    },
+}
+
+impl JsonRequestError {
+    /// Its category, which tells whether the same request may succeed later.
+    pub fn kind(&self) -> ErrorKind {
+        match self {
+            Self::Unencrypted(_) => ErrorKind::InvalidInput,
+            Self::Network(_) => ErrorKind::Unavailable,
+            Self::Refused { status: StatusCode::TOO_MANY_REQUESTS, .. } => ErrorKind::ResourceExhausted,
+            Self::Refused { status, .. } if status.is_server_error() => ErrorKind::Unavailable,
+            Self::Refused { .. } | Self::TooLarge(_) | Self::NotJson { .. } => ErrorKind::FailedPrecondition,
+        }
+    }
 }

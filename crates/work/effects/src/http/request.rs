@@ -8,7 +8,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use fleet_core::limits::EARLY_RESULT_BYTES_MAX;
-use fleet_core::media::essence;
+use fleet_core::media::{charset, essence};
+use fleet_text::Encoding;
 use fleet_tool_api::media_type;
 use fleet_workflow::machine::effect::{Authentication, HttpFiles, HttpRequest, Redacted, Uri};
 use fleet_workflow::machine::event::ErrorObject;
@@ -178,7 +179,11 @@ fn encode_body(body: &Value, headers: &mut HeaderMap) -> Result<Bytes, ErrorObje
     let content_type = headers.entry(CONTENT_TYPE).or_insert(HeaderValue::from_static(default));
     let invalid = |detail: &str| Err(wrong("invalid body", detail.to_owned()));
     match (body, essence(content_type.to_str().unwrap_or_default()).as_str()) {
-        (Value::String(text), _) => Ok(text.clone().into()),
+        (Value::String(text), _) => {
+            let stated = charset(&header_text(content_type), &[]).and_then(|label| Encoding::named(&label));
+            let bytes = stated.unwrap_or(Encoding::UTF_8).encode(text).map(Bytes::from);
+            bytes.map_or_else(|| invalid("its `charset` lacks a character of the body: use `charset=utf-8`"), Ok)
+        }
         (Value::Object(fields), "application/x-www-form-urlencoded") => {
             let mut form = Vec::new();
             for (name, field) in fields {
@@ -369,6 +374,14 @@ mod tests {
         let prepared = prepare("job/prüfen", &request(&[("x-city", "Köln")], None), Form::Exposed).unwrap();
         assert_eq!(prepared.headers["x-city"].as_bytes(), "Köln".as_bytes());
         assert_eq!(prepared.headers[IDEMPOTENCY_KEY].as_bytes(), "job/prüfen".as_bytes());
+    }
+
+    #[test]
+    fn text_body_is_sent_in_its_charset() {
+        let content_type = HeaderValue::from_static("text/xml; charset=iso-8859-1");
+        let mut headers = HeaderMap::from_iter([(CONTENT_TYPE, content_type)]);
+        assert_eq!(*encode_body(&"Köln".into(), &mut headers).unwrap(), *b"K\xf6ln");
+        assert!(encode_body(&"日".into(), &mut headers).is_err());
     }
 
     #[test]

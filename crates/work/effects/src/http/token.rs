@@ -152,7 +152,7 @@ impl HttpClient {
         request: &TokenRequest,
     ) -> Result<String, ErrorObject> {
         let unusable = |why| ErrorObject::standard("configuration", 400, "authentication not usable", why);
-        let request = request.settled().map_err(unusable)?;
+        let request = request.settled().map_err(|error| unusable(error.to_string()))?;
         let endpoint = match &request.source {
             TokenSource::Endpoint(endpoint) => endpoint.clone(),
             TokenSource::Authority(authority) => self.discover(effect, authority).await?,

@@ -6,8 +6,8 @@
 //! before it.
 
 use std::ffi::OsString;
-use std::fmt::Write;
 
+use data_encoding::HEXLOWER;
 use fleet_core::{BootInstant, Digest};
 use fleet_workflow::machine::effect::{ContainerRequest, ProcessRequest, PullPolicy};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
@@ -139,10 +139,7 @@ fn name_of(key: &str, wanted: Option<&str>) -> String {
     let mut name: String =
         wanted.unwrap_or("fleet").chars().map(|character| if is_plain(character) { character } else { '-' }).collect();
     name.push('-');
-    for byte in &Digest::of(key.as_bytes()).0[..NAME_BYTES] {
-        // Writing to a `String` never fails.
-        let _ = write!(name, "{byte:02x}");
-    }
+    HEXLOWER.encode_append(&Digest::of(key.as_bytes()).0[..NAME_BYTES], &mut name);
     name
 }
 

@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use fleet_core::ErrorKind;
 use fleet_workflow::machine::event::ErrorObject;
 use tokio::sync::OnceCell;
 
@@ -14,6 +15,8 @@ use crate::platform;
 
 /// The clients of container engines, in order of preference.
 const CLIENTS: [&str; 2] = ["docker", "podman"];
+/// The end of the message about a machine without an engine.
+const ADVICE: &str = "one of them, or give the workflow a tag of robots that have one";
 /// Time for an engine to respond.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -43,20 +46,14 @@ impl Engine {
     }
 
     /// The path of its client, which runs with `environment`.
-    pub(super) async fn client(
-        &self,
-        options: &Options,
-        environment: &[(String, String)],
-    ) -> Result<String, ErrorObject> {
+    pub(super) async fn client(&self, options: &Options, environment: &[(String, String)]) -> Result<String, NoEngine> {
         if let Some(name) = &self.required {
             let path = platform::find_program(name, &options.environment.path).map(|path| path.display().to_string());
-            let detail = || format!("there is no {name} in the robot's PATH");
-            return path
-                .ok_or_else(|| ErrorObject::standard("configuration", 500, "no engine for containers", detail()));
+            return path.ok_or_else(|| NoEngine::NotInstalled(name.clone()));
         }
         let found = paths(options);
         match found.as_slice() {
-            [] => Err(no_engine(&format!("there is neither {} in the robot's PATH: install", CLIENTS.join(" nor ")))),
+            [] => Err(NoEngine::NoneInstalled),
             // Its own messages explain a missing engine best.
             [only] => Ok(only.clone()),
             _ => self.selected.get_or_try_init(|| first_working(&found, options, environment)).await.cloned(),
@@ -84,7 +81,7 @@ async fn first_working(
     clients: &[String],
     options: &Options,
     environment: &[(String, String)],
-) -> Result<String, ErrorObject> {
+) -> Result<String, NoEngine> {
     for (position, client) in clients.iter().enumerate() {
         if succeeds(client, "info", options, environment).await {
             for client in &clients[..position] {
@@ -93,7 +90,7 @@ async fn first_working(
             return Ok(client.clone());
         }
     }
-    Err(no_engine(&format!("`{} info` fail on the robot: start", CLIENTS.join(" info` and `"))))
+    Err(NoEngine::NoneResponds)
 }
 
 /// The `output` of a client that has failed, with the next step if it may not use its engine.
@@ -108,7 +105,32 @@ pub(super) fn explained(output: &str) -> String {
     )
 }
 
-fn no_engine(beginning: &str) -> ErrorObject {
-    let detail = format!("{beginning} one of them, or give the workflow a tag of robots that have one");
-    ErrorObject::standard("configuration", 500, "no engine for containers", detail)
+/// Why this machine has no container engine to use.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum NoEngine {
+    /// The client with this name is required, and missing.
+    #[error("there is no {0} in the robot's PATH")]
+    NotInstalled(String),
+    /// There is no client at all.
+    #[error("there is neither {} in the robot's PATH: install {ADVICE}", CLIENTS.join(" nor "))]
+    NoneInstalled,
+    /// There are several clients, and none reaches its engine.
+    #[error("`{} info` fail on the robot: start {ADVICE}", CLIENTS.join(" info` and `"))]
+    NoneResponds,
+}
+
+impl NoEngine {
+    /// Its category. An engine that does not respond may still start.
+    pub fn kind(&self) -> ErrorKind {
+        match self {
+            Self::NotInstalled(_) | Self::NoneInstalled => ErrorKind::FailedPrecondition,
+            Self::NoneResponds => ErrorKind::Unavailable,
+        }
+    }
+}
+
+impl From<NoEngine> for ErrorObject {
+    fn from(error: NoEngine) -> Self {
+        Self::standard("configuration", 500, "no engine for containers", error.to_string())
+    }
 }

@@ -73,15 +73,22 @@ pub(super) fn check_text(request: &ProcessRequest, stdout: &[u8], stderr: &[u8])
     };
 
     let (cause, advice) = match (stated, error.cause) {
-        (Some(label), _) => (format!("is not valid {label}"), "correct `encoding`"),
-        (None, Cause::Binary) => {
-            ("has zero bytes".to_owned(), "set `encoding` to `utf-16le`, or to `utf-8` to keep them,")
+        (Some(label), _) => (format!("is not valid {label}"), "correct `encoding` in `metadata.fleet` of the task"),
+        (None, Cause::Binary) => (
+            "has zero bytes".to_owned(),
+            "set `encoding` to `utf-16le`, or to `utf-8` to keep them, in `metadata.fleet` of the task",
+        ),
+        (None, Cause::Unstated) => (
+            "is not UTF-8".to_owned(),
+            "set its `encoding`, such as `windows-1252` or `cp850`, in `metadata.fleet` of the task",
+        ),
+        (None, cause) => {
+            (format!("is {cause}"), "its byte order mark decides, so let the program write valid UTF-8 or UTF-16")
         }
-        (None, _) => ("is not UTF-8".to_owned(), "set its `encoding`, such as `windows-1252` or `cp850`,"),
     };
     let detail = format!(
-        "the program has run, but line {} of its output {cause}; {advice} in `metadata.fleet` of the task. Write binary \
-         data to a file, and set `return: none` if the output is not needed",
+        "the program has run, but line {} of its output {cause}; {advice}. Write binary data to a file, and set \
+         `return: none` if the output is not needed",
         error.line
     );
     // A retry would repeat what the program has done.

@@ -14,6 +14,7 @@ use fleet_workflow::machine::effect::OutputEncoding;
 use serde_json::Value;
 
 use super::container::configures_client;
+pub use super::engine::NoEngine;
 use super::engine::{self, Engine};
 use super::guarded::{ChildEvent, Guarded};
 use super::plan::{base_environment, confined_environment};
@@ -96,10 +97,10 @@ impl Supervisor {
     /// Waits until the guards of an earlier supervisor have ended, and removes the containers that they left.
     ///
     /// # Errors
-    /// If they remain after `patience`, or their records cannot be changed.
-    pub async fn take_over(&self, patience: Duration) -> io::Result<()> {
+    /// If they remain after `wait_max`, or their records cannot be changed.
+    pub async fn take_over(&self, wait_max: Duration) -> io::Result<()> {
         let Some(guard_dir) = &self.options.guard_dir else { return Ok(()) };
-        guard::wait_until_gone(guard_dir, patience).await.map_err(io::Error::other)?;
+        guard::wait_until_gone(guard_dir, wait_max).await.map_err(io::Error::other)?;
         // Release 0.4 removed anonymous volumes with their container.
         removal::drop_argument(guard_dir, "--volumes")?;
         removal::remove_pending(guard_dir, &self.engine_environment()).await;
@@ -121,9 +122,8 @@ impl Supervisor {
     ///
     /// # Errors
     /// The reason why this machine has no engine.
-    pub async fn engine(&self, arguments: &[&str]) -> Result<Start, String> {
-        let client = self.engine.client(&self.options, &self.engine_environment()).await;
-        let client = client.map_err(|error| error.detail.unwrap_or_default())?;
+    pub async fn engine(&self, arguments: &[&str]) -> Result<Start, NoEngine> {
+        let client = self.engine.client(&self.options, &self.engine_environment()).await?;
         let command = std::iter::once(client).chain(arguments.iter().map(|argument| (*argument).to_owned())).collect();
         Ok(Start { command, environment: self.options.engine_variables.clone(), ..Start::default() })
     }

@@ -124,11 +124,16 @@ fn escaped_forms(text: &str) -> Vec<String> {
     forms
 }
 
-/// `text` with doubled quotes, as in CSV and SQL, and with the escapes of XML and HTML.
+/// `text` with doubled quotes, as in CSV and SQL, as a shell traces it, and with the escapes of XML and HTML.
 fn quoted_forms(text: &str) -> Vec<String> {
     let in_attribute = text.replace('&', "&amp;").replace('<', "&lt;");
     let in_element = in_attribute.replace('>', "&gt;");
-    let mut forms = vec![text.replace('"', "\"\""), text.replace('\'', "''"), in_attribute.replace('"', "&quot;")];
+    let mut forms = vec![
+        text.replace('"', "\"\""),
+        text.replace('\'', "''"),
+        text.replace('\'', r"'\''"),
+        in_attribute.replace('"', "&quot;"),
+    ];
     for quote in ["\"", "&quot;", "&#34;"] {
         let apostrophes = ["'", "&apos;", "&#39;", "&#x27;"];
         forms.extend(apostrophes.map(|apostrophe| in_element.replace('"', quote).replace('\'', apostrophe)));
@@ -161,6 +166,9 @@ fn misread_forms(text: &str) -> Vec<String> {
 pub(crate) struct Mask {
     /// The longest first.
     pub(super) texts: Vec<String>,
+    /// What a conversion of output has made of them, in UTF-8. It may lack a character at each end, so it gets no other encoding:
+    /// that would mask a part of a secret, in ordinary words too.
+    garbled: Vec<Vec<u8>>,
     /// Whether a secret would not be noticed in an unknown code page.
     has_unrecognizable: bool,
     /// Whether it has replaced a secret. Clones share it.
@@ -211,20 +219,19 @@ impl Mask {
     /// The same mask for output that may be converted from UTF-16 because of its mark, or from a `stated` encoding. A program
     /// may have printed a secret in another one, and the garbled text would still tell it.
     pub(crate) fn for_converted(&self, stated: Option<Encoding>) -> Self {
-        let mut texts = Vec::new();
+        let mut garbled = Vec::new();
         for encoding in stated.into_iter().chain([Encoding::UTF_16LE]) {
             // A unit of UTF-16 may begin at the second byte of the secret.
             let starts = if encoding.is_utf16() { 0..2 } else { 0..1 };
             for bytes in self.encoded().filter(|bytes| !encoding.is_utf16() || !bytes.contains(&0)) {
                 let read = |start: usize| Transcoder::new(Some(encoding)).push(&bytes[start..], false);
-                texts.extend(starts.clone().filter_map(|start| String::from_utf8(read(start)).ok()));
+                garbled.extend(starts.clone().map(read).filter(|text| std::str::from_utf8(text).is_ok()));
             }
         }
-        texts.retain(|text| text.len() >= MASKED_BYTES_MIN);
-
-        let mut mask = self.clone();
-        mask.extend(&Self { texts, ..Self::default() });
-        mask
+        garbled.retain(|text| text.len() >= MASKED_BYTES_MIN);
+        garbled.sort_by(|one, other| other.len().cmp(&one.len()).then_with(|| one.cmp(other)));
+        garbled.dedup();
+        Self { garbled, ..self.clone() }
     }
 
     /// The same mask, whose replacements count as those of `other`.
@@ -294,7 +301,8 @@ impl Mask {
 
     /// The most bytes that a secret has in any encoding.
     pub(crate) fn longest(&self) -> usize {
-        self.texts.first().map_or(0, |text| 2 * text.len())
+        let longest_garbled = self.garbled.first().map_or(0, Vec::len);
+        self.texts.first().map_or(0, |text| 2 * text.len()).max(longest_garbled)
     }
 
     /// Removes the secrets from an outcome.
@@ -370,7 +378,7 @@ impl Mask {
 
     /// The secrets in both encodings that `output_text` reads, and in UTF-16, which a log shows legibly too. Each comes before those that it contains.
     pub(super) fn encoded(&self) -> impl Iterator<Item = Cow<'_, [u8]>> {
-        self.texts.iter().flat_map(|text| {
+        let forms = self.texts.iter().flat_map(|text| {
             let legacy = output_text::legacy_bytes(text).filter(|bytes| bytes.len() >= MASKED_BYTES_MIN);
             let wide = Encoding::UTF_16LE.encode(text).map(|mut bytes| {
                 // Without its last zero, Latin text is found in both byte orders.
@@ -378,7 +386,10 @@ impl Mask {
                 bytes
             });
             [Some(Cow::Borrowed(text.as_bytes())), legacy.map(Cow::Owned), wide.map(Cow::Owned)].into_iter().flatten()
-        })
+        });
+        let mut forms: Vec<_> = forms.chain(self.garbled.iter().map(|text| Cow::Borrowed(text.as_slice()))).collect();
+        forms.sort_by_key(|form| std::cmp::Reverse(form.len()));
+        forms.into_iter()
     }
 
     /// Removes the secrets from bytes, which may be binary.
@@ -428,6 +439,13 @@ mod tests {
         let mut bytes = b"\xffhunter2hunter2.".to_vec();
         mask.bytes(&mut bytes);
         assert_eq!(bytes, b"\xff******.");
+    }
+
+    #[test]
+    fn output_loses_whole_secrets_and_no_parts_of_words() {
+        let mut bytes = b"open-sesame, a decree".to_vec();
+        Mask::of([json!("open-sesame"), json!("secret")].iter()).for_converted(None).bytes(&mut bytes);
+        assert_eq!(bytes, b"***, a decree");
     }
 
     #[test]
@@ -559,7 +577,13 @@ mod tests {
     #[test]
     fn secret_is_found_with_the_quotes_of_csv_sql_and_xml() {
         let mask = Mask::of([json!("a\"b'c<d>&e")].iter());
-        for written in ["a\"\"b'c<d>&e", "a\"b''c<d>&e", "a\"b'c&lt;d&gt;&amp;e", "a&quot;b&#39;c&lt;d&gt;&amp;e"] {
+        for written in [
+            "a\"b'\\''c<d>&e",
+            "a\"\"b'c<d>&e",
+            "a\"b''c<d>&e",
+            "a\"b'c&lt;d&gt;&amp;e",
+            "a&quot;b&#39;c&lt;d&gt;&amp;e",
+        ] {
             let mut text = format!("[{written}]");
             mask.text(&mut text);
             assert_eq!(text, "[***]");

@@ -24,13 +24,14 @@ const PROGRAM: &str = "fleet-tools";
 /// Time for `fleet-tools` to list its servers.
 const LIST_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The variables that servers need to find the browser, the desktop and trusted certificates.
-const VARIABLES: [&str; 8] = [
+/// The variables that servers need to find the browser, the desktop, trusted certificates and the time zone.
+const VARIABLES: [&str; 9] = [
     "DBUS_SESSION_BUS_ADDRESS",
     "DISPLAY",
     "FLEET_BROWSER",
     "FLEET_BROWSER_SANDBOX",
     "SSL_CERT_FILE",
+    "TZ",
     "WAYLAND_DISPLAY",
     "XAUTHORITY",
     "XDG_RUNTIME_DIR",

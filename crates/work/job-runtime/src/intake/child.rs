@@ -1,7 +1,8 @@
 //! Jobs that other jobs start (`run: workflow`): the file comes from the catalog and is checked like a submitted one.
 
 use fleet_core::{Error, JobId, limits};
-use fleet_store::record::{ChildJob, Content, Payload};
+use fleet_model::jobs::record::ChildJob;
+use fleet_store::{Content, Payload};
 use fleet_workflow::machine::effect::WorkflowRequest;
 
 use super::{Intake, refused};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind};
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 use fleet_workflow::machine::{INTERPRETER_VERSION, on_big_stack};
 
 use super::{Intake, refused};

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use fleet_core::{Error, Timestamp};
+use fleet_model::queues::record::{DEFAULT_QUEUE, QueueRules, Terms};
 use fleet_node::JobRequest;
 use fleet_node::decisions::queue_key::{KeyError, QueueKey};
 use fleet_protocol::pb::v1;
-use fleet_store::record::{DEFAULT_QUEUE, QueueRules, Terms};
 
 use super::{Definition, Intake, check_file, check_sizes, refused};
 
@@ -46,10 +46,14 @@ impl Intake {
             let has_own_terms = request.deadline_ms > 0 || request.not_before_ms > 0 || !request.reference.is_empty();
             if request.queue.is_empty() && has_own_terms {
                 let message = format!("a job with a deadline, a start time or a reference cannot move to site {site}");
-                return Err(refused(message).with_next_step(format!("Submit it at site {site}, with `--endpoint`.")));
+                return Err(refused(message)
+                    .with_next_step(format!("Submit it at site {site}, with `--endpoint`."))
+                    .with_next_step_without_flags(format!("Submit it at site {site}.")));
             }
             let message = format!("the job must run at site {site}, but its queue is at site {}", self.site);
-            return Err(refused(message).with_next_step(format!("Use a queue of site {site}, with `--endpoint`.")));
+            return Err(refused(message)
+                .with_next_step(format!("Use a queue of site {site}, with `--endpoint`."))
+                .with_next_step_without_flags(format!("Use a queue of site {site}.")));
         }
         if !definition.has_on_disconnect {
             job.spec.finish_within_ms = rules.lease_ms;
@@ -105,9 +109,8 @@ fn terms(request: &v1::SubmitRequest, rules: &QueueRules, key: Option<String>, n
 
 #[cfg(test)]
 mod tests {
-    use fleet_core::limits;
-    use fleet_core::{ErrorKind, JobId, SiteName};
-    use fleet_store::record::Retries;
+    use fleet_core::{ErrorKind, JobId, SiteName, limits};
+    use fleet_model::queues::record::Retries;
 
     use super::*;
     use crate::InterpreterPort;

@@ -1,6 +1,6 @@
 //! The namespaces, queue and site in which a workflow starts jobs, for the checks of scopes. Pure.
 
-use fleet_store::record::schedule::SCHEDULES_QUEUE;
+use fleet_model::schedules::record::SCHEDULES_QUEUE;
 use fleet_workflow::Workflow;
 use fleet_workflow::dsl::call::Call;
 use fleet_workflow::dsl::call::approval::{ADDRESS_FUNCTION, UNSENT_FUNCTION};

@@ -22,7 +22,7 @@ const LAYERS_MAX: usize = 256;
 /// The layers may have this many bytes beyond twice the size of their folder, for the same reason.
 const SPARE_BYTES: u64 = 1 << 20;
 /// How long a step waits for the node that has its files. That is enough for a restart.
-const FETCH_PATIENCE: Duration = Duration::from_secs(60);
+const FETCH_WAIT_MAX: Duration = Duration::from_secs(60);
 /// The share of a step's remaining time for storing its layer.
 const STORING_SHARE: f64 = 0.9;
 
@@ -101,7 +101,7 @@ impl Site {
         let (files, job) = (self.robot.files.clone(), state.job);
         let mut part = on_disk(move || files.read_whole(job, digest, site_clock().now())).await?;
 
-        let end = Instant::now() + FETCH_PATIENCE;
+        let end = Instant::now() + FETCH_WAIT_MAX;
         while part.is_none() {
             match self.robot.peers.fetch_part(job, digest, state.node).await {
                 Err(error) if error.kind == ErrorKind::Unavailable && Instant::now() < end => {

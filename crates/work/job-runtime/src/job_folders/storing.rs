@@ -15,7 +15,7 @@ use super::{RETRY_DELAY, Robot, layer};
 use crate::job_files::{FOLDER_KEEP_MS, NewFile, on_disk};
 
 /// How long a part waits for voters that refuse it.
-const SEND_PATIENCE: Duration = Duration::from_secs(5);
+const SEND_RETRY_MAX: Duration = Duration::from_secs(5);
 /// The share of a step's remaining time for sending a part. The rest is for the copy on this robot.
 const SENDING_SHARE: f64 = 0.5;
 
@@ -91,7 +91,7 @@ impl<'a> Storing<'a> {
             loop {
                 match self.robot.peers.send_part(part.clone(), obsolete.clone()).await {
                     Err(error) if error.kind == ErrorKind::ResourceExhausted => return Err(error),
-                    Err(_) if SystemClock.boot_now().saturating_since(began) < SEND_PATIENCE => {
+                    Err(_) if SystemClock.boot_now().saturating_since(began) < SEND_RETRY_MAX => {
                         tokio::time::sleep(RETRY_DELAY).await
                     }
                     sent => return sent,

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use fleet_core::{Digest, Error, ErrorKind, JobId};
 use fleet_effects::real_path;
-use fleet_store::record::SeenFile;
+use fleet_model::triggers::record::SeenFile;
 
 use super::content::FolderError;
 use super::storing::Storing;

@@ -119,13 +119,16 @@ pub(super) fn append(Append { path, content, encoding }: Append) -> Result<Value
     if disk::writable(&path)?.is_some() {
         disk::open(&path)?.take(SAMPLE_BYTES as u64).read_to_end(&mut sample).map_err(failed)?;
     }
+    let mut label = encoding.as_deref();
     if let Some((_, rest)) = Encoding::of_mark(&sample) {
         sample.truncate(sample.len() - rest.len());
+        // The mark outranks it, as in reading.
+        label = None;
     } else if sample.len() == SAMPLE_BYTES {
         // The sample may end within a character.
         sample.truncate(sample.iter().rposition(u8::is_ascii).map_or(SAMPLE_BYTES, |last| last + 1));
     }
-    let (label, content) = (encoding.as_deref(), cell_text(&content));
+    let content = cell_text(&content);
     // ASCII is the same in all code pages.
     let encoding = match label {
         Some(label) => text::named(label),

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::bounded;
 use super::disk::{self, Entry, cannot, refuse};
 use super::reserved::{self, Extent};
-use crate::{Failure, Warning, WarningKind, with_warnings};
+use crate::Failure;
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -141,9 +141,9 @@ pub(super) fn list(List { path, pattern, recursive, only, offset, limit }: List)
 pub(super) fn copy(transfer: Transfer) -> Result<Value, Failure> {
     let to = transfer.target();
     // Each system's own commands do the same.
-    let mut copying = Copying { overwrites: transfer.overwrite, keeps_time: cfg!(windows), lost_time: None };
-    let size = copy_all(&transfer.from, &to, &mut copying)?;
-    Ok(with_warnings(json!({"path": to, "size": size}), copying.lost_time))
+    let copying = Copying { overwrites: transfer.overwrite, keeps_time: cfg!(windows) };
+    let size = copy_all(&transfer.from, &to, copying)?;
+    Ok(json!({"path": to, "size": size}))
 }
 
 pub(super) fn relocate(transfer: Transfer) -> Result<Value, Failure> {
@@ -177,15 +177,15 @@ pub(super) fn relocate(transfer: Transfer) -> Result<Value, Failure> {
     let is_merged = cfg!(windows) && metadata.is_dir() && to.is_dir() && !disk::is_same(from, &to);
     let renamed = if is_merged { Err(ErrorKind::DirectoryNotEmpty.into()) } else { disk::rename(from, &to) };
 
-    let mut copying = Copying { overwrites: transfer.overwrite, keeps_time: true, lost_time: None };
+    let copying = Copying { overwrites: transfer.overwrite, keeps_time: true };
     match renamed {
         Err(error) if matches!(error.kind(), ErrorKind::CrossesDevices | ErrorKind::DirectoryNotEmpty) => {
-            copy_all(from, &to, &mut copying)?;
+            copy_all(from, &to, copying)?;
             remove(from, true).map_err(failed)?;
         }
         other => other.map_err(failed)?,
     }
-    Ok(with_warnings(json!({"path": to, "moved": true}), copying.lost_time))
+    Ok(json!({"path": to, "moved": true}))
 }
 
 pub(super) fn delete(Delete { path, recursive }: Delete) -> Result<Value, Failure> {
@@ -252,16 +252,15 @@ fn describe(path: &Path, metadata: &Metadata) -> Value {
     json!({"path": path.to_string_lossy(), "name": disk::name(path), "type": kind, "size": size, "modified": modified})
 }
 
+#[derive(Clone, Copy)]
 struct Copying {
     overwrites: bool,
     /// Whether a new file gets the modification time of its source.
     keeps_time: bool,
-    /// The warning if a file system has refused that time.
-    lost_time: Option<Warning>,
 }
 
 /// Copies a file, or merges a folder into `to`. Returns the number of bytes.
-fn copy_all(from: &Path, to: &Path, copying: &mut Copying) -> Result<u64, Failure> {
+fn copy_all(from: &Path, to: &Path, copying: Copying) -> Result<u64, Failure> {
     if !from.is_dir() {
         return copy_file(from, to, copying);
     }
@@ -290,7 +289,7 @@ fn is_inside(path: &Path, folder: &Path) -> bool {
     existing.is_some_and(|existing| existing.starts_with(folder))
 }
 
-fn copy_file(from: &Path, to: &Path, copying: &mut Copying) -> Result<u64, Failure> {
+fn copy_file(from: &Path, to: &Path, copying: Copying) -> Result<u64, Failure> {
     let (mut source, failed) = (disk::open(from)?, cannot("copy", from));
     let metadata = source.metadata().map_err(failed)?;
     if cfg!(windows) && is_same_in_other_case(from, to) {
@@ -308,11 +307,9 @@ fn copy_file(from: &Path, to: &Path, copying: &mut Copying) -> Result<u64, Failu
         let size = io::copy(&mut source, target).map_err(failed)?;
         // The source may be the target, and Windows does not replace an open file.
         drop(source);
-        if copying.keeps_time
-            && let Err(error) = metadata.modified().and_then(|time| target.set_modified(time))
-        {
-            let text = format!("cannot keep the modification time, so the new files have the current time: {error}");
-            copying.lost_time = Some(WarningKind::Incomplete.warning(text));
+        if copying.keeps_time {
+            // Some shares refuse this, and the content is right without it.
+            let _ = metadata.modified().and_then(|time| target.set_modified(time));
         }
         Ok(size)
     })

@@ -1,4 +1,4 @@
-//! The tool `pack`, which creates zip and tar archives. An archive contains files and folders, but no links.
+//! The tool `pack`, which creates zip and tar archives. A linked file is packed with its content.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -63,7 +63,9 @@ fn collect(Pack { path, from, base, pattern }: &Pack) -> Result<Vec<Entry>, Fail
         if real.is_dir() {
             let found = disk::walk(&real, true)?.into_iter().filter(|entry| filter.accepts(entry));
             let prefix = if name.is_empty() { name } else { format!("{name}/") };
-            entries.extend(found.map(|entry| Entry { relative: format!("{prefix}{}", entry.relative), ..entry }));
+            for entry in found {
+                entries.push(Entry { relative: format!("{prefix}{}", entry.relative), ..followed(entry)? });
+            }
         } else {
             let metadata = disk::open(source)?.metadata().map_err(cannot("read", source))?;
             entries.push(Entry { path: real, relative: name, metadata });
@@ -73,13 +75,25 @@ fn collect(Pack { path, from, base, pattern }: &Pack) -> Result<Vec<Entry>, Fail
         }
     }
     // An earlier run may have left the archive in one of the folders.
-    entries
-        .retain(|entry| (entry.metadata.is_file() || entry.metadata.is_dir()) && Some(&entry.path) != archive.as_ref());
+    entries.retain(|entry| Some(&entry.path) != archive.as_ref());
+    if let Some(pattern) = pattern.as_ref().filter(|_| !entries.iter().any(|entry| entry.metadata.is_file())) {
+        return Err(refuse("create", path, format!("no file matches `{pattern}`; check `pattern` and `from`")));
+    }
+
     entries.sort_by(|one, other| one.relative.cmp(&other.relative));
     match entries.windows(2).find(|pair| pair[0].relative == pair[1].relative) {
         Some(pair) => Err(refuse("create", path, format!("two entries are named `{}`; set `base`", pair[0].relative))),
         None => Ok(entries),
     }
+}
+
+/// `entry` with the content that it links to. As in `copy`, a linked folder, a device or a pipe is an error.
+fn followed(entry: Entry) -> Result<Entry, Failure> {
+    if entry.metadata.is_file() || entry.metadata.is_dir() {
+        return Ok(entry);
+    }
+    let metadata = disk::open(&entry.path)?.metadata().map_err(cannot("read", &entry.path))?;
+    Ok(Entry { metadata, ..entry })
 }
 
 fn name_in_archive(source: &Path, base: Option<&Path>) -> Result<String, Failure> {

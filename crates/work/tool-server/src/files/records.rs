@@ -2,15 +2,16 @@
 
 use std::path::PathBuf;
 
-use fleet_tables::csv::{self, Csv};
+use fleet_tables::csv::Csv;
 use fleet_tables::text::{self, Encoding};
-use fleet_tables::{BYTES_MAX, Error, Options};
+use fleet_tables::{BYTES_MAX, Error, Options, Setting};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::appending;
 use super::disk::{self, refuse};
-use super::table::{self, Record, explain};
+use super::table::{self, Column, DateOrder, Decimal, DoubtfulRows, Record, explain};
 use super::turn::Turn;
 use crate::Failure;
 
@@ -19,10 +20,21 @@ use crate::Failure;
 pub(super) struct ReadCsv {
     /// The file.
     path: PathBuf,
-    /// Whether the first row names the columns. Rows are then objects, otherwise arrays. Default: true.
+    /// Whether a row names the columns. Rows are then objects, otherwise arrays. Default: true.
     header: Option<bool>,
-    /// The line where the table starts, if there is a title above it.
+    /// The line of the header, or of the first record if there is no header. Default: detected.
     first_row: Option<usize>,
+    /// The columns that the table must have, in any letter case. Each is a name, or an object with `name` and the `type`
+    /// text, number or date. With `header: false`, they name the columns in order.
+    #[serde(default)]
+    columns: Vec<Column>,
+    /// The decimal mark in columns of the type number. Default: the one that the column shows.
+    decimal: Option<Decimal>,
+    /// The order of day and month in columns of the type date. Default: the one that the column shows.
+    date_order: Option<DateOrder>,
+    /// What to do with a row that may be no record, such as a total with another sum. Default: fail.
+    #[serde(default)]
+    doubtful_rows: DoubtfulRows,
     /// The character between values. Default: detected.
     separator: Option<String>,
     /// The encoding, such as windows-1252. Default: that of a byte order mark, or utf-8.
@@ -64,12 +76,25 @@ pub(super) struct WriteCsv {
 }
 
 pub(super) fn read(arguments: ReadCsv) -> Result<Value, Failure> {
-    let ReadCsv { path, header, first_row, separator, encoding, offset, limit, keep_apostrophes } = arguments;
-    let options = Options { header, first_row, separator, encoding, keep_apostrophes, ..Options::default() };
+    let path = arguments.path;
+    let options = Options {
+        header: arguments.header,
+        first_row: arguments.first_row,
+        separator: arguments.separator,
+        encoding: arguments.encoding,
+        keep_apostrophes: arguments.keep_apostrophes,
+        columns: arguments.columns.into_iter().map(Into::into).collect(),
+        decimal: arguments.decimal.map(Into::into),
+        date_order: arguments.date_order.map(Into::into),
+        doubtful: arguments.doubtful_rows.into(),
+        fill_merged: true,
+        leading_zeros: true,
+        ..Options::default()
+    };
     let table = fleet_tables::read(&disk::read(&path, BYTES_MAX)?, &options);
     let table = table.map_err(|error| refuse("read", &path, explain(&error)))?;
     let (separator, encoding) = (json!(table.separator), json!(table.encoding));
-    let mut result = table::page(table, offset, limit, &json!(""))?;
+    let mut result = table::page(table, arguments.offset, arguments.limit, &json!(""))?;
     (result["separator"], result["encoding"]) = (separator, encoding);
     Ok(result)
 }
@@ -89,27 +114,35 @@ pub(super) fn write(arguments: WriteCsv) -> Result<Value, Failure> {
 /// The file `existing` with the new rows.
 fn continued(existing: &[u8], arguments: WriteCsv) -> Result<Vec<u8>, String> {
     let WriteCsv { rows, columns, header, separator, encoding, excel, formulas, .. } = arguments;
-    let mut csv = parse(existing, encoding.as_deref(), separator, header).map_err(|error| explain(&error))?;
+    let mut csv =
+        parse(existing, encoding.as_deref(), separator, header).map_err(|error| explain_for_writing(&error))?;
     let existing = csv.without_end_mark(existing);
-    let mut columns = columns.unwrap_or_else(|| table::keys(&rows));
+    let keys = table::keys(&rows);
+    let has_only_objects = rows.iter().all(|row| matches!(row, Record::Object(_)));
+    if let Some(name) = columns.iter().flatten().find(|name| !keys.contains(name))
+        && has_only_objects
+        && !rows.is_empty()
+    {
+        return Err(format!(
+            "no row has the column `{name}`, but they have {}; correct `columns`, or give a row that key with null",
+            keys.join(", ")
+        ));
+    }
+    let mut columns = columns.unwrap_or(keys);
     let mut lines = Vec::new();
     let mut width = None;
-    match csv.header() {
+    let existing_columns = if header == Some(false) { None } else { appending::columns(&csv, &columns)? };
+    match existing_columns {
         _ if header == Some(false) => {}
-        Some(head) => {
-            let names = table::unique_names(&head.cells).into_iter();
-            let names: Vec<_> =
-                names.map(|name| if columns.contains(&name) { name } else { csv::without_apostrophe(name) }).collect();
-            table::require_columns(&names, &columns)?;
-            (width, columns) = (Some(names.len()), names);
-        }
+        Some(names) => (width, columns) = (Some(names.len()), names),
         None if columns.is_empty() => {}
         None => {
             width = Some(columns.len());
             lines.push(columns.iter().map(|name| json!(name)).collect());
         }
     }
-    let rows = table::arrange(rows, &columns)?;
+    let mut rows = table::arrange(rows, &columns)?;
+    appending::follow_decimal_marks(&csv, &mut rows);
     if let Some(width) = width
         && let Some((number, row)) = (1..).zip(&rows).find(|(_, row)| row.len() > width)
     {
@@ -130,6 +163,10 @@ fn continued(existing: &[u8], arguments: WriteCsv) -> Result<Vec<u8>, String> {
     }
     let added = text::encode(&format!("{start}{added}"), csv.encoding, encoding.as_deref(), existing.is_empty());
     Ok([existing, &added.map_err(|error| explain(&error))?].concat())
+}
+
+fn explain_for_writing(error: &Error) -> String {
+    if error.setting() == Some(Setting::Doubtful) { error.to_string() } else { explain(error) }
 }
 
 /// Parses the file to continue. Its code page need not be certain as long as only ASCII is added.

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::bounded;
 use super::disk::{self, ENTRIES_MAX, cannot, refuse};
 use super::reserved::{self, Extent};
-use crate::{Failure, Warning, WarningKind, with_warnings};
+use crate::Failure;
 
 const MEGABYTES_DEFAULT: u64 = 1024;
 /// Room for the header, long name and padding of a tar entry.
@@ -54,7 +54,7 @@ pub(super) fn unpack(Unpack { path, to, max_megabytes }: Unpack) -> Result<Value
     let mut file = disk::open(&path)?;
     let (mut files, mut skipped, mut count, mut size) = (Vec::new(), Vec::new(), 0, 0);
     let mut folders = Vec::new();
-    let unvisited = visit(&path, &mut file, bytes_max, &mut |member| {
+    let zip_entries = visit(&path, &mut file, bytes_max, &mut |member| {
         count += 1;
         if count > ENTRIES_MAX {
             return Err(refuse("unpack", &path, format!("it has more than {ENTRIES_MAX} entries")));
@@ -82,9 +82,12 @@ pub(super) fn unpack(Unpack { path, to, max_megabytes }: Unpack) -> Result<Value
     if let Some(name) = file_used_as_folder(&files, &folders, cfg!(windows)) {
         return Err(refuse("unpack", &path, format!("`{name}` would be both a file and a folder; rename one")));
     }
+    // `tar --append` updates a file by adding it again, so only a zip archive loses something.
+    if zip_entries.is_some_and(|listed| listed > count || files.iter().collect::<BTreeSet<_>>().len() < files.len()) {
+        return Err(refuse("unpack", &path, "it has several files with the same name; ask its sender to rename them"));
+    }
     let result = json!({"path": to, "files": files, "count": files.len(), "size": size, "skipped": skipped});
-    let result =
-        bounded(with_warnings(result, repetition(&files, unvisited)), "the archive has too many names; split it")?;
+    let result = bounded(result, "the archive has too many names; split it")?;
     disk::make_folder(&to)?;
     visit(&path, &mut file, bytes_max, &mut |member| {
         let target = target(&to, &member.name).map_err(|reason| refuse("unpack", &path, reason))?;
@@ -96,14 +99,6 @@ pub(super) fn unpack(Unpack { path, to, max_megabytes }: Unpack) -> Result<Value
         }
     })?;
     Ok(result)
-}
-
-/// The warning about `files` with the same path, and about `unvisited` entries. It is no error, because `tar --append`
-/// updates a file in this way.
-fn repetition(files: &[String], unvisited: usize) -> Option<Warning> {
-    let replaced = unvisited + files.len() - files.iter().collect::<BTreeSet<_>>().len();
-    let text = format!("the archive has several entries for one file, and only the last is kept: {replaced} left out");
-    (replaced > 0).then(|| WarningKind::Ambiguous.warning(text))
 }
 
 /// One of `files` in whose place another entry needs a folder.
@@ -158,17 +153,17 @@ fn target(folder: &Path, name: &str) -> Result<PathBuf, String> {
 
 /// Calls `each` for all entries. The first bytes determine the format.
 ///
-/// Of the entries of a zip archive that have the same name, only the last is visited. Returns the number of the others.
-fn visit(path: &Path, file: &mut File, bytes_max: u64, each: Visit<'_>) -> Result<usize, Failure> {
+/// Of the entries of a zip archive that have the same name, only the last is visited. Returns how many entries a zip archive lists.
+fn visit(path: &Path, file: &mut File, bytes_max: u64, each: Visit<'_>) -> Result<Option<usize>, Failure> {
     let mut magic = [0; 2];
     let start = file.rewind().and_then(|()| file.read_exact(&mut magic)).and_then(|()| file.rewind());
     start.map_err(|error| damaged(path, error))?;
     // The tar library reads long names into memory before it returns their entry.
     let stream_max = bytes_max + ENTRIES_MAX as u64 * TAR_HEADER_BYTES;
     match &magic {
-        b"PK" if disk::extension(path) != "tar" => visit_zip(path, file, each),
-        [0x1f, 0x8b] => visit_tar(path, &mut MultiGzDecoder::new(file).take(stream_max), each).map(|()| 0),
-        _ => visit_tar(path, &mut BufReader::new(file).take(stream_max), each).map(|()| 0),
+        b"PK" if disk::extension(path) != "tar" => visit_zip(path, file, each).map(Some),
+        [0x1f, 0x8b] => visit_tar(path, &mut MultiGzDecoder::new(file).take(stream_max), each).map(|()| None),
+        _ => visit_tar(path, &mut BufReader::new(file).take(stream_max), each).map(|()| None),
     }
 }
 
@@ -192,10 +187,8 @@ fn visit_zip(path: &Path, file: &mut File, each: Visit<'_>) -> Result<usize, Fai
         each(Member { name, kind, size: entry.size(), content: &mut entry })?;
     }
 
-    let visited = archive.len();
     let start = archive.central_directory_start();
-    let listed = count_zip_entries(archive.into_inner(), start).map_err(|error| damaged(path, error))?;
-    Ok(listed.saturating_sub(visited))
+    count_zip_entries(archive.into_inner(), start).map_err(|error| damaged(path, error))
 }
 
 /// The number of headers in the central directory at `start`. The library counts only different names.

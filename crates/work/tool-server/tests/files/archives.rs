@@ -41,6 +41,9 @@ fn unpack_returns_what_was_packed() {
     folder.call("pack", json!({"path": "~/c.tgz", "from": ["~/in"], "base": "~/in", "pattern": "*.txt"}));
     let listed = Command::new("tar").args(["--quoting-style=literal", "-tzf"]).arg(folder.path("c.tgz")).output();
     assert_eq!(String::from_utf8_lossy(&listed.expect("tar runs").stdout), "sub/größe.txt\n");
+
+    folder.fails("pack", json!({"path": "~/d.zip", "from": ["~/in"], "pattern": "*.none"}), "no file matches `*.none`");
+    assert!(!folder.path("d.zip").exists());
 }
 
 #[test]
@@ -70,19 +73,34 @@ fn unpack_limits_the_expanded_size() {
 }
 
 #[test]
-fn two_entries_for_one_file_get_a_warning() {
+fn two_entries_for_one_file_are_refused() {
     let folder = Folder::new();
-    let mut archive = zip(&[("r.csv", b"first"), ("s.csv", b"second"), ("./r.csv", b"last")]);
+    let mut archive = zip(&[("r.csv", b"first"), ("s.csv", b"second")]);
     // The library writes no name twice.
     while let Some(start) = archive.windows(5).position(|name| name == b"s.csv") {
         archive[start] = b'r';
     }
     folder.put("a.zip", archive);
+    folder.put("b.zip", zip(&[("r.csv", b"first"), ("./r.csv", b"last")]));
 
-    let unpacked = folder.call("unpack", json!({"path": "~/a.zip", "to": "~/out"}));
+    for path in ["~/a.zip", "~/b.zip"] {
+        folder.fails("unpack", json!({"path": path, "to": "~/out"}), "several files with the same name");
+    }
+    assert!(!folder.path("out").exists());
+}
 
-    assert!(unpacked["warnings"].to_string().contains("only the last is kept: 2 left out"), "{unpacked}");
-    assert_eq!(folder.text("out/r.csv"), "last");
+#[test]
+fn linked_file_is_packed_with_its_content() {
+    let folder = Folder::new();
+    folder.put("in/a.txt", "a");
+    folder.put("b.txt", "b");
+    symlink("../b.txt", folder.path("in/linked.txt")).expect("a link");
+
+    for path in ["~/a.zip", "~/a.tar"] {
+        assert_eq!(folder.call("pack", json!({"path": path, "from": ["~/in"]}))["count"], 2);
+        folder.call("unpack", json!({"path": path, "to": format!("{path}.out")}));
+        assert_eq!(folder.text(&format!("{}.out/in/linked.txt", &path[2..])), "b");
+    }
 }
 
 #[test]

@@ -23,7 +23,7 @@ fn read_and_append_follow_the_encoding_of_the_file() {
     ];
     for (encoding, needs_label, bytes) in files {
         folder.put("a", bytes);
-        let label = needs_label.then_some(encoding);
+        let label = if needs_label { encoding } else { "utf-8" };
         if needs_label {
             folder.fails("append", json!({"path": "~/a", "content": " süß"}), "set `encoding`");
         }

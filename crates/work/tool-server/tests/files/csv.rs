@@ -34,7 +34,9 @@ fn ambiguous_and_incomplete_tables_name_the_row() {
         ("a,b\r\n\r\n1,\"2\r\n3,4\r\n", "quote in row 3"),
         ("a,b,c\n1,2,3\n4,5", "middle of row 3"),
         ("a,b\n1,2\n3,4,5\n", "row 3 has 3 values"),
-        ("Sales;\n\na;b\n1;2\n", "set `firstRow`"),
+        ("1,Ada\n2,Bo\n", "set `header` to false"),
+        ("a,b\n1,2\nTotal,9\n", "set `doubtfulRows`"),
+        ("Sales;March\n\na;b\n1;2\n", "set `firstRow`"),
     ];
     for (text, cause) in files {
         folder.put("a.csv", text);
@@ -122,37 +124,69 @@ fn appending_knows_comments_and_the_end_mark_of_dos() {
 }
 
 #[test]
-fn result_has_warnings_only_if_there_are_doubts() {
+fn appending_follows_the_table_and_stops_at_its_total() {
     let folder = Folder::new();
-    folder.put("a.csv", "Order,Qty\nA1,pending\nA2,5\n");
-    let warning = "row 2 looks like a header, so row 1 may be a title; set `firstRow` to the number of the header row";
-    assert_eq!(folder.call("readCsv", json!({"path": "~/a.csv"}))["warnings"], json!([warning]));
-    assert_eq!(folder.call("readCsv", json!({"path": "~/a.csv", "firstRow": 1})).get("warnings"), None);
+    let append = json!({"path": "~/a.csv", "append": true, "rows": [{"item": "c", "sum": 1.125}]});
+    folder.put("a.csv", "Report\n\nSUM;Item\n10,50;a\n");
+    folder.call("writeCsv", append.clone());
+    assert_eq!(folder.text("a.csv"), "Report\n\nSUM;Item\n10,50;a\n1,125;c\n");
+
+    folder.put("a.csv", "item;sum;net\na;0;10,50\n");
+    folder.call("writeCsv", append.clone());
+    assert_eq!(folder.text("a.csv"), "item;sum;net\na;0;10,50\nc;1,125;\n");
+
+    folder.put("a.csv", "item,sum\na,1\nb,2\nTotal,3\n");
+    folder.fails("writeCsv", append, "ends with a total in row 4");
 }
 
 #[test]
-fn rows_that_are_probably_no_records_have_a_warning() {
+fn rows_that_are_no_records_are_returned_beside_them() {
     let folder = Folder::new();
-    let read = |text: &str, limit: usize| {
-        folder.put("a.csv", text);
-        folder.call("readCsv", json!({"path": "~/a.csv", "limit": limit}))["warningDetails"].take()
-    };
-    for (text, expected) in [
-        ("item,mass\n----,------\nA,1\nB,2\n", "row 2 is returned as a record, but looks like a line below the header"),
-        ("item,mass\n,kg\nA,1\nB,2\n", "row 2 is returned as a record, but looks like the units of the columns"),
-        ("item,sum\n-,$\nA,1\nB,2\n", "row 2 is returned as a record, but looks like the units of the columns"),
-        ("item,mass\nA,1\nB,2\nTotal,3\n", "row 4 is returned as a record, but looks like a total"),
-        (
-            "item,mass\nA,1\nB,2\nSubtotal,3\nC,1\nTotal,4\n",
-            "row 4 is returned as a record, but looks like a total; so does one later row",
-        ),
-    ] {
-        assert_eq!(read(text, 9), json!([{"kind": "layout", "text": expected, "place": null}]));
-    }
-    assert!(read("item,mass\nA,1\nB,2\nTotal,3\n", 2).is_null(), "the total is not returned");
-    for text in ["item,mass\nA,-\nB,2\n", "item,mass\nA,1\nTotal,9\nB,2\n", "item,mass\nA,1\nB,2\nC,3\n"] {
-        assert!(read(text, 9).is_null(), "{text}");
-    }
+    folder.put("a.csv", "Sales\n\nitem,sum\nA,1\nB,2\nTotal,3\nC\n");
+    let read = folder.call("readCsv", json!({"path": "~/a.csv", "doubtfulRows": "skip"}));
+    assert_eq!(read["rows"], json!([{"item": "A", "sum": "1"}, {"item": "B", "sum": "2"}]));
+    let expected = json!([
+        {"row": 1, "kind": "title", "cells": ["Sales"]},
+        {"row": 6, "kind": "total", "cells": ["Total", "3"]},
+        {"row": 7, "kind": "doubtful", "cells": ["C"]},
+    ]);
+    assert_eq!(read["setAside"], expected);
+    assert_eq!(read.get("warnings"), None);
+}
+
+#[test]
+fn columns_give_numbers_and_dates() {
+    let folder = Folder::new();
+    folder.put("a.csv", "Day;Sum;Zip\n04/03/2025;1.234;01067\n");
+    let columns = json!([{"name": "day", "type": "date"}, {"name": "sum", "type": "number"}, "zip"]);
+    let mut arguments = json!({"path": "~/a.csv", "columns": columns});
+    folder.fails("readCsv", arguments.clone(), "set `dateOrder`");
+    arguments["dateOrder"] = "dmy".into();
+    folder.fails("readCsv", arguments.clone(), "set `decimal`");
+    arguments["decimal"] = ",".into();
+    assert_eq!(folder.call("readCsv", arguments)["rows"], json!([{"day": "2025-03-04", "sum": 1234, "zip": "01067"}]));
+
+    let misspelled = json!({"path": "~/a.csv", "columns": [{"name": "sum", "type": "money"}]});
+    folder.fails("readCsv", misspelled, "text, number or date");
+}
+
+#[test]
+fn column_that_no_row_has_is_not_written() {
+    let folder = Folder::new();
+    let arguments = json!({"path": "~/a.csv", "columns": ["id", "ammount"], "rows": [{"id": 3, "amount": 5}]});
+    folder.fails("writeCsv", arguments, "no row has the column `ammount`");
+    assert!(!folder.path("a.csv").exists());
+
+    folder.call("writeCsv", json!({"path": "~/a.csv", "columns": ["id", "sum"], "rows": []}));
+    assert_eq!(folder.text("a.csv"), "id,sum\n");
+}
+
+#[test]
+fn negative_amounts_are_written_unchanged() {
+    let folder = Folder::new();
+    let rows = json!([["-1.234,50 €", "-$5.00", "-5 EUR", "-5+A1 EUR"]]);
+    folder.call("writeCsv", json!({"path": "~/a.csv", "rows": rows, "separator": ";"}));
+    assert_eq!(folder.text("a.csv"), "-1.234,50 €;-$5.00;-5 EUR;'-5+A1 EUR\n");
 }
 
 #[test]

@@ -101,12 +101,29 @@ fn move_that_must_copy_keeps_the_modification_time() {
 }
 
 #[test]
-fn null_has_a_warning_only_in_a_filter() {
+fn null_argument_is_refused_before_the_tool_acts() {
     let folder = Folder::new();
-    folder.put("a.txt", "abc");
+    folder.put(
+        "a.csv", "id
+1
+",
+    );
 
-    let listed = folder.call("list", json!({"path": "~", "pattern": null}));
-    assert_eq!(listed["count"], 1);
-    assert!(listed["warningDetails"][0]["text"].to_string().contains("`pattern` is null"), "{listed}");
-    assert!(folder.call("list", json!({"path": "~", "recursive": null}))["warnings"].is_null());
+    let kind = folder.fails("list", json!({"path": "~", "pattern": null}), "`pattern` is null");
+    assert_eq!(kind, FailureKind::Invalid);
+    folder.fails("writeCsv", json!({"path": "~/a.csv", "rows": [{"id": 2}], "append": null}), "`append` is null");
+    assert_eq!(
+        folder.text("a.csv"),
+        "id
+1
+"
+    );
+
+    folder.call("writeCsv", json!({"path": "~/a.csv", "rows": [{"id": 2, "note": null}]}));
+    assert_eq!(
+        folder.text("a.csv"),
+        "id,note
+2,
+"
+    );
 }

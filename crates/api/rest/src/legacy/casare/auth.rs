@@ -1,6 +1,6 @@
 //! Sessions. They cannot be extended, so there is no refresh token.
 
-use fleet_operations::users;
+use fleet_operations::accounts::users;
 use serde_json::json;
 
 use super::now;

@@ -1,9 +1,10 @@
 //! The dead letter queue: dead-lettered jobs that were not discarded. The id of an entry is that of its job.
 
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::Job;
-use fleet_operations::views::states::JobState;
-use fleet_operations::{changes, retries};
+use fleet_operations::jobs::states::JobState;
+use fleet_operations::jobs::views::Job;
+use fleet_operations::retries;
+use fleet_operations::retries::changes;
 use serde_json::{Value, json};
 
 use super::{native_workflow, workflow_id};

@@ -1,9 +1,12 @@
 //! Jobs and their leases. A robot of CasareRPA that claims jobs is a worker outside the fleet.
 
 use fleet_core::Error;
-use fleet_operations::views::states::JobState;
-use fleet_operations::views::{Job, Lease};
-use fleet_operations::{jobs, leases, retries, users};
+use fleet_operations::accounts::users;
+use fleet_operations::jobs::states::JobState;
+use fleet_operations::jobs::views::Job;
+use fleet_operations::queues::leases;
+use fleet_operations::queues::leases::views::Lease;
+use fleet_operations::{jobs, retries};
 use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::pb::v1::{ControlLeaseRequest, LeaseAction};

@@ -1,9 +1,8 @@
 //! API keys of robots: keys with the role `robot`, whose name is the id of the robot.
 
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::keys;
-use fleet_operations::views::states::KeyState;
-use fleet_operations::views::{CreatedKey, Key};
+use fleet_operations::accounts::keys;
+use fleet_operations::accounts::views::{CreatedKey, Key, KeyState};
 use serde_json::{Value, json};
 
 use super::now;

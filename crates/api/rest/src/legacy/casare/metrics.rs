@@ -1,8 +1,9 @@
 //! The numbers and lists of the dashboard.
 
 use fleet_core::Error;
-use fleet_operations::views::{Job, Task};
-use fleet_operations::{jobs, nodes, status};
+use fleet_operations::jobs;
+use fleet_operations::jobs::views::{Job, Task};
+use fleet_operations::members::{nodes, status};
 use serde_json::{Value, json};
 
 use super::{STATUSES, native_workflow, now, robots, workflow_id};

@@ -1,9 +1,9 @@
 //! Robots: the nodes of the site. The id of a robot is the name of its node, and its environment is the site.
 
 use fleet_core::Error;
-use fleet_operations::nodes;
-use fleet_operations::views::states::NodeState;
-use fleet_operations::views::{Job, Node};
+use fleet_operations::jobs::views::Job;
+use fleet_operations::members::nodes;
+use fleet_operations::members::nodes::views::{Node, NodeState};
 use serde_json::{Value, json};
 
 use crate::legacy::request::{JOBS, Reply, Request, invalid, ok};

@@ -4,9 +4,7 @@
 //! the next run by Fleet's rules, but runs by those of `APScheduler`. Where the two differ, the response has a warning.
 
 use fleet_core::Error;
-use fleet_operations::views::Schedule;
-use fleet_operations::views::schedule::notes;
-use fleet_operations::views::states::OccurrenceResult;
+use fleet_operations::schedules::views::{OccurrenceResult, Schedule, notes};
 use fleet_operations::{Operation, schedules};
 use fleet_protocol::methods::Method;
 use serde::de::DeserializeOwned;

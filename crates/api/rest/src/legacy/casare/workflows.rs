@@ -1,8 +1,9 @@
 //! Workflows. A submission deploys a graph or a Serverless Workflow document, and then starts or schedules it.
 
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::{PutSchedule, Workflow};
-use fleet_operations::{jobs, schedules, workflows};
+use fleet_operations::schedules::views::PutSchedule;
+use fleet_operations::workflows::views::Workflow;
+use fleet_operations::{schedules, submission, workflows};
 use fleet_protocol::methods::Method;
 use serde_json::{Value, json};
 
@@ -64,7 +65,7 @@ pub(in crate::legacy) async fn submit(request: Request) -> Reply {
     let (job, schedule, message) = match start {
         Start::Never => (None, None, "The workflow is deployed."),
         Start::Now => (
-            Some(request.run(jobs::SUBMIT, input).await?.job_id),
+            Some(request.run(submission::SUBMIT, input).await?.job_id),
             None,
             "The workflow is deployed and its job is queued.",
         ),

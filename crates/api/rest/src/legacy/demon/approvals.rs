@@ -2,9 +2,9 @@
 
 use axum::http::StatusCode;
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::states::ApprovalState;
-use fleet_operations::views::{Approval, DecidedApproval};
-use fleet_operations::{Operation, approvals, users};
+use fleet_operations::accounts::users;
+use fleet_operations::approvals::views::{Approval, ApprovalState, DecidedApproval};
+use fleet_operations::{Operation, approvals};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 

@@ -3,7 +3,7 @@
 use axum::http::StatusCode;
 use fleet_contracts::bundle;
 use fleet_core::{Clock, Digest, SystemClock};
-use fleet_operations::contracts::{self, verdict};
+use fleet_operations::schemas::{self, verdict};
 use serde_json::{Value, json};
 
 use crate::legacy::request::{Reply, Request, invalid, ok, reply};
@@ -37,12 +37,12 @@ pub(in crate::legacy) async fn status(_: Request) -> Reply {
 }
 
 pub(in crate::legacy) async fn list(request: Request) -> Reply {
-    ok(request.run(contracts::LIST, json!({})).await?)
+    ok(request.run(schemas::LIST, json!({})).await?)
 }
 
 pub(in crate::legacy) async fn get(request: Request) -> Reply {
     ok(request
-        .run(contracts::GET, json!({ "name": request.required("name")?, "version": request.required("version")? }))
+        .run(schemas::GET, json!({ "name": request.required("name")?, "version": request.required("version")? }))
         .await?)
 }
 
@@ -52,7 +52,7 @@ pub(in crate::legacy) async fn publish(request: Request) -> Reply {
     for name in ["name", "version", "description", "jsonSchema", "witPath", "descriptorPath"] {
         input[name] = request.optional(name)?.into();
     }
-    let new = request.run(contracts::PUBLISH, input).await?;
+    let new = request.run(schemas::PUBLISH, input).await?;
     let body = json!({
         "status": "created", "name": new.name, "version": new.version, "digest": new.digest, "createdAt": new.created_at,
         "breakingChanges": new.breaking_changes,

@@ -3,8 +3,8 @@
 use axum::http::StatusCode;
 use fleet_contracts::envelope::Envelope;
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::jobs;
-use fleet_operations::views::Job;
+use fleet_operations::jobs::views::Job;
+use fleet_operations::{jobs, submission};
 use serde_json::{Value, json};
 
 use super::{STATUSES, named_job};
@@ -15,7 +15,7 @@ pub(in crate::legacy) async fn start(request: Request) -> Reply {
     let (app, ritual) = (request.required("app")?, request.required("ritual")?);
     let version = request.optional("version")?.map(|version| format!(":{version}")).unwrap_or_default();
     let input = json!({ "workflow": format!("{app}/{ritual}{version}"), "input": request.input["parameters"] });
-    let id = request.run(jobs::SUBMIT, input).await?.job_id;
+    let id = request.run(submission::SUBMIT, input).await?.job_id;
     // The job exists now. After an error, the client would start a second one.
     let job = request.job(&id).await.ok();
     let path = format!("/api/v1/rituals/{ritual}/runs/{id}");

@@ -1,7 +1,7 @@
 //! Runs in the operator API.
 
 use fleet_operations::jobs;
-use fleet_operations::views::Job;
+use fleet_operations::jobs::views::Job;
 use serde_json::json;
 
 use super::timeline::{Timeline, end};

@@ -8,7 +8,7 @@ use axum::response::IntoResponse;
 use axum::response::sse::{Event, KeepAlive, Sse};
 use fleet_contracts::runs::RunEvent;
 use fleet_core::Error;
-use fleet_operations::views::{Job, Task};
+use fleet_operations::jobs::views::{Job, Task};
 use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use fleet_contracts::runs::{self, Decision, RunEvent, RunStep};
-use fleet_operations::views::states::{ApprovalState, JobState};
-use fleet_operations::views::{Approval, Job, Task};
+use fleet_operations::approvals::views::{Approval, ApprovalState};
+use fleet_operations::jobs::states::JobState;
+use fleet_operations::jobs::views::{Job, Task};
 
 use crate::legacy::job::{WorkflowName, error_message, has_ended};
 use crate::legacy::request::time_ms;

@@ -14,7 +14,7 @@ pub(super) fn of(field: &Field, file: &Value, input: Option<&Value>) -> Option<&
             Some("Mail programs ignore these line breaks. Write `<br>` for each.")
         }
         "/with/rows" | "/with/cells" if has_upload(text, file, input) => Some(
-            "The sheet receives only a reference to the uploaded file, which expires. To keep the file, copy it with `files.copy`, and write that path.",
+            "The task would fail, because the sheet receives only a reference to the uploaded file, which expires. To keep the file, copy it with `files.copy`, and write that path.",
         ),
         "/with/prompt" if has_upload(text, file, input) => Some(
             "The model receives only the name of this file. Add “Read the text of a PDF” before it, and pick its text.",

@@ -5,8 +5,9 @@
 use axum::response::{IntoResponse, Redirect, Response};
 use fleet_core::{Error, ErrorKind};
 use fleet_editor::recipes::{self, Kind, NAME, NAMESPACE, Question, Recipe};
-use fleet_operations::views::connection::Connection;
-use fleet_operations::{Nothing, connections, workflows};
+use fleet_operations::secrets::connections;
+use fleet_operations::secrets::connections::views::Connection;
+use fleet_operations::{Nothing, workflows};
 use maud::{Html, html};
 use serde_json::{Value, json};
 
@@ -96,7 +97,7 @@ impl<'a> Questions<'a> {
         let mut is_valid = true;
         for question in &self.recipe.questions {
             let reason = match question.read(self.answer(&question.key)) {
-                Err(reason) => reason,
+                Err(reason) => reason.to_string(),
                 Ok(_) if is_taken && question.key == NAME => "a workflow has this name; choose another one".to_owned(),
                 Ok(_) => continue,
             };

@@ -5,17 +5,18 @@
 
 use fleet_core::Error;
 use fleet_editor::form::start::{SCHEMA, kind};
-use fleet_operations::filter::Conditions;
 use fleet_operations::input::Text;
-use fleet_operations::views::states::JobState;
-use fleet_operations::views::{Job, Trigger};
+use fleet_operations::jobs::filter::Conditions;
+use fleet_operations::jobs::states::JobState;
+use fleet_operations::jobs::views::Job;
+use fleet_operations::triggers::views::Trigger;
 use fleet_operations::workflows::start::{if_present, is_version_of, kind_of};
 use fleet_operations::{Calls, jobs, queues, triggers};
 use fleet_workflow::dsl::start::LIST;
 use serde_json::{Map, Value, json};
 
 use crate::designer::JOBS_MAX;
-use crate::designer::draft::{Draft, Origin};
+use crate::designer::draft::{EditedWorkflow, Origin};
 use crate::designer::request::{Command, DRY_RUN};
 use crate::visit::Visit;
 
@@ -41,7 +42,7 @@ async fn job(visit: &Visit, id: &str) -> Option<Job> {
 }
 
 impl Arrivals {
-    pub(in crate::designer) async fn read(visit: &Visit, draft: &Draft) -> Self {
+    pub(in crate::designer) async fn read(visit: &Visit, draft: &EditedWorkflow) -> Self {
         let mut arrivals = Self::default();
         let kind = kind::of(&draft.file);
         let mut delivery = draft.request.delivery.clone();
@@ -64,7 +65,7 @@ impl Arrivals {
         arrivals
     }
 
-    async fn find_start(&mut self, visit: &Visit, draft: &Draft, workflow: &str) -> Result<(), Error> {
+    async fn find_start(&mut self, visit: &Visit, draft: &EditedWorkflow, workflow: &str) -> Result<(), Error> {
         let Some(name) = draft.start_name() else { return Ok(()) };
         let calls = draft.site().into_iter().try_fold(visit.calls().clone(), Calls::at_site)?;
         let kind = kind::of(&draft.file);
@@ -82,7 +83,7 @@ impl Arrivals {
     }
 
     /// The id of the latest job of the start. A workflow without one may have triggers that were created by hand.
-    async fn latest_delivery(&self, visit: &Visit, draft: &Draft, workflow: String) -> Option<String> {
+    async fn latest_delivery(&self, visit: &Visit, draft: &EditedWorkflow, workflow: String) -> Option<String> {
         let mut conditions = Conditions { workflow: Text(workflow), ..Conditions::default() };
         match draft.start_name() {
             Some(name) if self.has_queue => conditions.queue = Text(name),
@@ -115,7 +116,7 @@ impl Arrivals {
     }
 
     /// Gives `draft` the best input that is known, unless its author has entered one. Call it on a big stack.
-    pub(in crate::designer) fn provide_input(&mut self, draft: &mut Draft, now_ms: u64) {
+    pub(in crate::designer) fn provide_input(&mut self, draft: &mut EditedWorkflow, now_ms: u64) {
         let list = draft.file.pointer(LIST).and_then(Value::as_str).unwrap_or(".");
         let completed = self.probe.as_ref().filter(|job| job.state == JobState::Completed);
         self.items = completed.map(|job| match fleet_editor::evaluate(list, &job.output, &Map::new(), now_ms) {

@@ -4,11 +4,11 @@ use fleet_editor::form::start::{SCHEMA, kind};
 use maud::{Html, html};
 use serde_json::Value;
 
-use crate::designer::draft::{Draft, Origin};
+use crate::designer::draft::{EditedWorkflow, Origin};
 use crate::parts::text;
 
 /// The controls for the example, if the start of `draft` receives its data from others.
-pub(super) fn render(draft: &Draft) -> Html {
+pub(super) fn render(draft: &EditedWorkflow) -> Html {
     let members = draft.file.pointer(SCHEMA).and_then(|schema| schema["properties"].as_object());
     let controls = match (kind::of(&draft.file), members) {
         ("form", Some(members)) => html! { @for (name, schema) in members { (answer(draft, name, schema)) } },
@@ -32,7 +32,7 @@ pub(super) fn render(draft: &Draft) -> Html {
 }
 
 /// The control for one field of a form. It never shows an invented value, because a run would take that.
-fn answer(draft: &Draft, name: &str, schema: &Value) -> Html {
+fn answer(draft: &EditedWorkflow, name: &str, schema: &Value) -> Html {
     let entered =
         draft.input.as_ref().ok().filter(|_| draft.origin == Origin::Author).and_then(|input| input.get(name));
     let value = entered.map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned));

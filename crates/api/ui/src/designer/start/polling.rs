@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use fleet_editor::form::start::kind::SOURCES;
 use fleet_editor::form::{self, Field};
 use fleet_editor::member_path;
-use fleet_operations::jobs::SUBMIT;
+use fleet_operations::submission::SUBMIT;
 use fleet_workflow::dsl::start::SOURCE;
 use maud::{Html, html};
 use serde_json::Value;

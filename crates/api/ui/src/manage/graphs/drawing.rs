@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::f64::consts::TAU;
 
 use fleet_contracts::graph::Edge;
-use fleet_operations::views::graph::GraphSample;
+use fleet_operations::graphs::views::GraphSample;
 use maud::{Html, html};
 
 use crate::address::Address;

@@ -1,8 +1,8 @@
 //! The tab with durations of recent jobs and their slow steps.
 
 use fleet_core::Error;
+use fleet_operations::monitor::views::{PerformanceRow, SlowStep};
 use fleet_operations::monitor::{PERF, Selection};
-use fleet_operations::views::monitor::{PerformanceRow, SlowStep};
 use maud::html;
 use serde_json::json;
 

@@ -1,9 +1,11 @@
 //! The tabs with the recorded history: charts by period, disks and findings.
 
 use fleet_core::{Error, Timestamp};
+use fleet_operations::monitor::views::reports::{
+    DiskForecast, Report, ReportPeriod, WorkflowFailures, growth, percent,
+};
 use fleet_operations::monitor::{Kind, REPORT};
-use fleet_operations::views::report::{DiskForecast, Report, ReportPeriod, WorkflowFailures, growth, percent};
-use fleet_operations::views::time_ms;
+use fleet_operations::output::time_ms;
 use maud::{Html, html};
 use serde_json::json;
 

@@ -1,9 +1,9 @@
 //! The tab with the stored events by type, and their consumers.
 
 use fleet_core::Error;
+use fleet_operations::monitor::views::{EventStream, StreamConsumer};
 use fleet_operations::monitor::{STREAMS, Stream};
-use fleet_operations::views::monitor::{EventStream, StreamConsumer};
-use fleet_operations::views::size;
+use fleet_protocol::text::size;
 use maud::html;
 use serde_json::json;
 

@@ -15,11 +15,11 @@ use fleet_batch::{Entry, bad_rows};
 use fleet_core::Error;
 use fleet_operations::input::Text;
 use fleet_operations::queues;
-use fleet_operations::workflows::Source;
+use fleet_operations::submission::Source;
 use maud::{Html, html};
 
 use self::checking::{Checked, check};
-use self::draft::{Draft, Intent};
+use self::draft::{Intent, RowsForm};
 pub(super) use self::progress::outcome;
 use self::progress::{Stop, Tally};
 use crate::action::Look;
@@ -40,7 +40,7 @@ fn queue_page(visit: &Visit) -> Address {
 
 pub(in crate::manage) async fn ask(visit: Visit) -> Result<Page, Error> {
     visit.check(&queues::ADD)?;
-    Ok(editing::page(&visit, &Draft::default(), None))
+    Ok(editing::page(&visit, &RowsForm::default(), None))
 }
 
 pub(in crate::manage) async fn run(visit: Visit, body: Body) -> Response {
@@ -52,7 +52,7 @@ pub(in crate::manage) async fn run(visit: Visit, body: Body) -> Response {
         Ok(filled) => filled,
         Err(error) => return respond(&visit, Err(error)).await,
     };
-    let (tally, draft) = (Tally::read(|name| filled.get(name).map_or("", String::as_str)), Draft::new(filled));
+    let (tally, draft) = (Tally::read(|name| filled.get(name).map_or("", String::as_str)), RowsForm::new(filled));
     if !draft.has_data() {
         return respond(&visit, Ok(editing::page(&visit, &draft, None))).await;
     }
@@ -73,7 +73,7 @@ pub(in crate::manage) async fn run(visit: Visit, body: Body) -> Response {
 }
 
 /// Adds the items of one step, and shows the progress or the result.
-async fn add(visit: &Visit, draft: &Draft, checked: Checked, mut tally: Tally) -> Response {
+async fn add(visit: &Visit, draft: &RowsForm, checked: Checked, mut tally: Tally) -> Response {
     let mut stop = Stop { unit: checked.layout.unit, ..Stop::default() };
     (tally.valid, tally.skipped) = (checked.preview.valid, checked.preview.refused);
     let file = queues::AddedFile {
@@ -106,7 +106,7 @@ async fn add(visit: &Visit, draft: &Draft, checked: Checked, mut tally: Tally) -
     respond(visit, Ok(progress::page(visit, draft, &tally, &stop))).await
 }
 
-fn request(visit: &Visit, draft: &Draft, file: queues::AddedFile, entries: Vec<Entry>) -> queues::Items {
+fn request(visit: &Visit, draft: &RowsForm, file: queues::AddedFile, entries: Vec<Entry>) -> queues::Items {
     queues::Items {
         queue: visit.segment("name").to_owned(),
         source: Source { workflow: draft.setting(draft::WORKFLOW).into(), ..Source::default() },

@@ -1,11 +1,12 @@
 //! The files that were added to a queue: their progress, the page with the rows of one, and its downloads.
 
 use fleet_core::Error;
-use fleet_operations::batches::{DOWNLOAD, Download, FileFormat, LIST, Listing, ROWS, Rows, Selection};
 use fleet_operations::input::Text;
+use fleet_operations::jobs::views::Job;
+use fleet_operations::output::time_ms;
 use fleet_operations::queues;
-use fleet_operations::views::batch::{Batch, BatchRow, BatchRows, first_fields};
-use fleet_operations::views::{Job, time_ms};
+use fleet_operations::queues::batches::views::{Batch, BatchRow, BatchRows, first_fields};
+use fleet_operations::queues::batches::{DOWNLOAD, Download, FileFormat, LIST, Listing, ROWS, Rows, Selection};
 use fleet_workflow::validate::credential::is_credential;
 use maud::{Html, html};
 use serde_json::json;

@@ -1,8 +1,9 @@
 //! The actions about schedules.
 
 use fleet_core::Timestamp;
+use fleet_operations::output::time_ms;
+use fleet_operations::schedules::views::Schedule;
 use fleet_operations::schedules::{self, Settings};
-use fleet_operations::views::{Schedule, time_ms};
 use serde_json::{Map, Value, json};
 
 use crate::action::{Action, Current, Open, Reversal};
@@ -150,7 +151,7 @@ fn reset_emptied_settings(input: &mut Map<String, Value>) {
 
 #[cfg(test)]
 mod tests {
-    use fleet_operations::views::schedule::Plan;
+    use fleet_operations::schedules::views::Plan;
 
     use super::*;
     use crate::parts::form::Form;

@@ -1,8 +1,7 @@
 //! Schedules in words. Pure.
 
-use fleet_operations::views::schedule::{Occurrence, Plan};
-use fleet_operations::views::states::OccurrenceResult;
-use fleet_operations::views::{Schedule, time_ms};
+use fleet_operations::output::time_ms;
+use fleet_operations::schedules::views::{Occurrence, OccurrenceResult, Plan, Schedule};
 
 use crate::fields::Fields;
 use crate::parts::{text, time};

@@ -1,8 +1,9 @@
 //! The buttons that change services and breakers.
 
 use fleet_core::Error;
-use fleet_operations::views::{ServicePlan, ServicePlans};
-use fleet_operations::{breakers, services};
+use fleet_operations::services;
+use fleet_operations::services::breakers;
+use fleet_operations::services::views::{ServicePlan, ServicePlans};
 use maud::{Html, html};
 use serde_json::{Map, Value, json};
 

@@ -1,7 +1,7 @@
 //! The load and the number of replicas of a service over time, as bars of equal duration.
 
-use fleet_operations::views::service::ServiceLoad;
-use fleet_operations::views::{Service, time_ms};
+use fleet_operations::output::time_ms;
+use fleet_operations::services::views::{Service, ServiceLoad};
 use maud::{Html, html};
 
 use crate::parts::chart::{self, Bar};

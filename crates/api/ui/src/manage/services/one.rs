@@ -1,10 +1,10 @@
 //! The page of one service: its rollout, replicas, load, output and history.
 
 use fleet_core::Error;
+use fleet_operations::services::states::{DeploymentStatus, ReplicaState, RolloutStage};
+use fleet_operations::services::views::{Deployment, Replica, ReplicaFailure, Service, ServiceNote};
 use fleet_operations::services::{self, Reading, Watching, Which};
-use fleet_operations::views::service::{Deployment, Replica, ReplicaFailure, ServiceNote};
-use fleet_operations::views::states::{DeploymentStatus, ReplicaState, RolloutStage};
-use fleet_operations::views::{Service, size};
+use fleet_protocol::text::size;
 use maud::{Html, html};
 use serde_json::json;
 

@@ -1,6 +1,8 @@
 //! The actions about the session, join tokens, policies, grants and subscriptions.
 
-use fleet_operations::{events, grants, policies, tokens, users};
+use fleet_operations::accounts::{grants, policies, users};
+use fleet_operations::events;
+use fleet_operations::members::tokens;
 use maud::html;
 use serde_json::json;
 

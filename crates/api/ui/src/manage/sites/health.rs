@@ -1,9 +1,8 @@
 //! The health checks of the site of this node, and how to recover it.
 
+use fleet_operations::checks::DOCTOR;
+use fleet_operations::checks::views::{Check, CheckResult};
 use fleet_operations::shortlist::Shortlist;
-use fleet_operations::status::DOCTOR;
-use fleet_operations::views::Check;
-use fleet_operations::views::states::CheckResult;
 use maud::{Html, html};
 
 use crate::manage::answer;

@@ -1,10 +1,10 @@
 //! The jobs that wait for another site or run there.
 
 use fleet_operations::jobs::OUTBOX_ABANDON;
-use fleet_operations::sites::{OUTBOX_LIST, Page};
-use fleet_operations::views::states::SiteState;
-use fleet_operations::views::{OutboxJob, Site};
-use fleet_operations::workflows::without_version;
+use fleet_operations::jobs::outbox::views::OutboxJob;
+use fleet_operations::jobs::outbox::{OUTBOX_LIST, Page};
+use fleet_operations::members::sites::views::{Site, SiteState};
+use fleet_operations::workflow_names::without_version;
 use maud::{Html, html};
 use serde_json::json;
 

@@ -1,7 +1,7 @@
 //! The actions about triggers.
 
+use fleet_operations::triggers::views::Trigger;
 use fleet_operations::triggers::{self, Settings};
-use fleet_operations::views::Trigger;
 use fleet_workflow::cloud_event::TRIGGER_TYPES;
 use maud::{Html, html};
 use serde_json::{Map, Value, json};

@@ -1,8 +1,8 @@
 //! What may have happened in a job that has stopped for a choice, and the buttons that answer it.
 
+use fleet_operations::jobs::views::Job;
+use fleet_operations::retries::views::RetryChoice;
 use fleet_operations::retries::{PREVIEW, Preview};
-use fleet_operations::views::Job;
-use fleet_operations::views::retry::RetryChoice;
 use maud::{Html, html};
 
 use super::Shown;

@@ -1,7 +1,6 @@
 //! The journal and the child jobs of a job. The browser receives one page of them at a time.
 
-use fleet_operations::views;
-use fleet_operations::views::time_ms;
+use fleet_operations::output::{self, time_ms};
 use fleet_workflow::machine::event::Event;
 use maud::{Html, html};
 use serde::Serialize;
@@ -50,7 +49,7 @@ pub(super) fn events(shown: &Shown<'_>) -> Html {
         task: shown.history.task_in(record).map(|task| task.name.as_str()),
         error: record.error().map(words),
         node: record.node.as_deref(),
-        at: record.event.as_ref().and_then(|event| views::time(event.at_ms())),
+        at: record.event.as_ref().and_then(|event| output::time(event.at_ms())),
     });
     let columns = vec![
         Column::new("Event", "position", |row: &Row| json!(row.position))

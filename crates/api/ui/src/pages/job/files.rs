@@ -1,8 +1,10 @@
 //! The files of a job: a table with links to their content, and previews of screenshots.
 
-use fleet_operations::views::states::FileState;
-use fleet_operations::views::time_ms;
-use fleet_operations::views::{Job, JobFile, Task, size};
+use fleet_operations::jobs::states::FileState;
+use fleet_operations::jobs::views::files::JobFile;
+use fleet_operations::jobs::views::{Job, Task};
+use fleet_operations::output::time_ms;
+use fleet_protocol::text::size;
 use fleet_rest::{IMAGE_TYPES, PREFIX};
 use fleet_workflow::machine::event::Event;
 use maud::{Html, html};

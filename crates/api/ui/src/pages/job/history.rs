@@ -3,8 +3,8 @@
 use std::collections::{HashMap, HashSet};
 
 use fleet_journal::code_path::StepPath;
-use fleet_operations::views::job::{JournalRecord, Task};
-use fleet_operations::views::time_ms;
+use fleet_operations::jobs::views::{JournalRecord, Task};
+use fleet_operations::output::time_ms;
 use fleet_workflow::machine::event::{ErrorObject, Event, Outcome};
 use fleet_workflow::machine::is_turn;
 use serde::Deserialize;

@@ -1,8 +1,8 @@
 //! The output of a job's processes, of all attempts.
 
 use fleet_core::Error;
-use fleet_operations::views::job::{JobLogs, LogChunk};
-use fleet_operations::views::time_ms;
+use fleet_operations::jobs::views::{JobLogs, LogChunk};
+use fleet_operations::output::time_ms;
 use fleet_workflow::machine::event::Event;
 use maud::{Html, html};
 

@@ -1,10 +1,11 @@
 //! The top of a job's page: why it failed or waits, and the buttons for the next step.
 
 use fleet_core::error::{APPROVAL_DENIED, APPROVAL_EXPIRED};
-use fleet_operations::views::job::{Job, SubmittedJob, Task};
-use fleet_operations::views::states::{JobState, TaskState};
-use fleet_operations::views::time_ms;
-use fleet_operations::{jobs, retries, unread_requests, workflows};
+use fleet_operations::jobs::states::{JobState, TaskState};
+use fleet_operations::jobs::unread_requests;
+use fleet_operations::jobs::views::{Job, SubmittedJob, Task};
+use fleet_operations::output::time_ms;
+use fleet_operations::{jobs, retries, workflows};
 use fleet_workflow::explain::without_trace;
 use fleet_workflow::machine::event::ErrorObject;
 use maud::{Html, html};

@@ -3,11 +3,11 @@
 use axum::body::Body;
 use axum::response::{IntoResponse, Redirect, Response};
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::jobs::states::{JobState, TaskState};
+use fleet_operations::jobs::views::Job;
 use fleet_operations::jobs::{DEFINITION, GET, Which};
+use fleet_operations::retries::views::{RetryChoice, RetryPlan, RetrySteps};
 use fleet_operations::retries::{self, Corrections, Options, Preview, Retry};
-use fleet_operations::views::Job;
-use fleet_operations::views::retry::{RetryChoice, RetryPlan, RetrySteps};
-use fleet_operations::views::states::{JobState, TaskState};
 use fleet_operations::workflows;
 use maud::{Html, html};
 use serde_json::Value;

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use fleet_operations::views::Task;
+use fleet_operations::jobs::views::Task;
 use serde_json::Value;
 
 use super::history::Record;
@@ -58,7 +58,7 @@ impl<'a> Step<'a> {
 
 #[cfg(test)]
 mod tests {
-    use fleet_operations::views::JournalRecord;
+    use fleet_operations::jobs::views::JournalRecord;
     use serde_json::json;
 
     use super::*;

@@ -1,7 +1,9 @@
 //! The selected task of a job: input, request and result of one run, and all its runs.
 
-use fleet_operations::views::states::TaskState;
-use fleet_operations::views::{Task, TaskRun, TaskRunData, time_ms};
+use fleet_operations::jobs::states::TaskState;
+use fleet_operations::jobs::views::Task;
+use fleet_operations::jobs::views::runs::{TaskRun, TaskRunData};
+use fleet_operations::output::time_ms;
 use maud::{Html, html};
 use serde_json::{Value, json};
 

@@ -1,7 +1,9 @@
 //! The tasks of a job, as a timeline and as a table. The timeline of a long workflow hides routine tasks.
 
-use fleet_operations::views::states::{JobState, TaskState};
-use fleet_operations::views::{Task, TaskRun, time_ms};
+use fleet_operations::jobs::states::{JobState, TaskState};
+use fleet_operations::jobs::views::Task;
+use fleet_operations::jobs::views::runs::TaskRun;
+use fleet_operations::output::time_ms;
 use fleet_workflow::dsl::call::agent::AGENT;
 use maud::{Html, html};
 use serde_json::json;

@@ -1,11 +1,11 @@
 //! Changes of the selected jobs, or of all jobs that match the filters.
 
 use fleet_core::Error;
-use fleet_operations::changes::{self, CHANGE, Change};
-use fleet_operations::filter::Conditions;
+use fleet_operations::jobs::filter::Conditions;
 use fleet_operations::parse;
 use fleet_operations::retries::PREVIEW;
-use fleet_operations::views::{ChangedJobs, RetryPlans};
+use fleet_operations::retries::changes::{self, CHANGE, Change};
+use fleet_operations::retries::views::{ChangedJobs, RetryPlans};
 use maud::{Html, html};
 use serde_json::{Map, Value};
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use fleet_operations::views::Workflow;
+use fleet_operations::workflows::views::Workflow;
 use fleet_operations::workflows::{GET, Which};
 use futures_util::future::join_all;
 use tokio::sync::Mutex;

@@ -229,7 +229,7 @@ impl<'a> Field<'a> {
     }
 
     /// The value, or `null` if nothing was entered.
-    pub(super) fn read(&self, filled: &Filled) -> Result<Value, String> {
+    pub(super) fn read(&self, filled: &Filled) -> Result<Value, FieldError> {
         if let Kind::Group(fields) = &self.kind {
             let mut members = Map::new();
             for field in fields {
@@ -250,8 +250,18 @@ impl<'a> Field<'a> {
             "" => Ok(Value::Null),
             _ => read(&self.kind, &text, zone),
         }
-        .map_err(|problem| format!("{}: {problem}", text::short(&self.label, 100)))
+        .map_err(|reason| FieldError { label: self.label.clone(), reason })
     }
+}
+
+/// An entry that is not valid for its field.
+#[derive(Debug, thiserror::Error)]
+#[error("{}: {reason}", text::short(.label, 100))]
+pub(super) struct FieldError {
+    /// The label of the field.
+    pub(super) label: String,
+    /// What is wrong with the entry.
+    pub(super) reason: String,
 }
 
 /// The value of `text`. A time without an offset is in `zone`.

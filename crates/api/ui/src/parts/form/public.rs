@@ -49,9 +49,8 @@ impl<'a> PublicFields<'a> {
                 }
                 Ok(value) => drop(values.insert(field.key.to_owned(), value)),
                 Err(_) => errors.extend(field.leaves().into_iter().filter_map(|leaf| {
-                    let message = leaf.read(&self.filled).err()?;
-                    let reason = message.strip_prefix(&format!("{}: ", leaf.label)).unwrap_or(&message);
-                    Some((format!("{ERROR}{}", leaf.name), format!("{}.", text::capital(reason))))
+                    let reason = leaf.read(&self.filled).err()?.reason;
+                    Some((format!("{ERROR}{}", leaf.name), format!("{}.", text::capital(&reason))))
                 })),
             }
         }

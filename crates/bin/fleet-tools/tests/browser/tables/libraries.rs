@@ -92,7 +92,7 @@ fn expect(browser: &mut Browser, arguments: Value, records: &[Vec<String>], more
 fn check_all_rows(browser: &mut Browser, library: &Library) {
     let mut long = records(120, 3);
     show(browser, library, &long, "{}");
-    expect(browser, json!({"strict": true}), &long, false);
+    expect(browser, json!({}), &long, false);
     browser.evaluate(library.reverse);
     long.reverse();
     expect(browser, json!({"css": "#box"}), &long, false);
@@ -133,8 +133,8 @@ fn check_ag_grid(library: &Library) -> Browser {
 fn ag_grid_gives_all_rows_in_the_order_shown() {
     let (mut browser, all) = (check_ag_grid(&AG_GRID), records(60, 3));
     show(&mut browser, &AG_GRID, &all, "{pagination: true, paginationPageSize: 50}");
-    expect(&mut browser, json!({}), &all[..50], true);
-    expect(&mut browser, json!({"next": "[aria-label='Next Page']"}), &all, false);
+    expect(&mut browser, json!({"maxPages": 1}), &all[..50], true);
+    expect(&mut browser, json!({"next": "[aria-label='Go to next page']"}), &all, false);
     let blocks = "{rowData: undefined, rowModelType: 'infinite', cacheBlockSize: 40, datasource: {
         getRows: ({startRow, endRow, successCallback}) =>
           fetch('/slow/0').then(() => successCallback(records.slice(startRow, endRow), endRow < 60 ? -1 : 60))}}";
@@ -156,7 +156,7 @@ fn tabulator_gives_all_rows_in_the_order_shown() {
     show(&mut browser, &TABULATOR, &all, "{renderHorizontal: 'virtual', frozenRows: 1}");
     expect(&mut browser, json!({}), &all, false);
     show(&mut browser, &TABULATOR, &all, "{pagination: true, paginationSize: 10}");
-    expect(&mut browser, json!({}), &all[..10], true);
+    expect(&mut browser, json!({"maxPages": 1}), &all[..10], true);
     expect(&mut browser, json!({"next": "text=Next"}), &all, false);
 }
 

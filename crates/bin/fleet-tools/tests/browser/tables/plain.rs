@@ -63,13 +63,10 @@ fn check_layouts(browser: &mut Browser) {
         (format!("<div style='margin-top: 5000px; content-visibility: auto'>{}</div>", table(3)), 3),
     ];
     for (html, count) in cases {
-        assert_eq!(read(browser, &html, json!({"timeoutSeconds": 1})), counted(count), "{html}");
+        assert_eq!(read(browser, &html, json!({"index": 0, "timeoutSeconds": 1})), counted(count), "{html}");
     }
     let blank = "<div role=row><i role=cell><input></i><i role=cell><input></i></div>";
-    assert_eq!(
-        read(browser, &format!("<div role=table>{HEAD}{}{blank}</div>", grid_rows(1..=1)), json!({})),
-        ["1", ""]
-    );
+    assert_eq!(read(browser, &format!("<div role=table>{HEAD}{}{blank}</div>", grid_rows(1..=1)), json!({})), ["1"]);
 }
 
 fn check_changes(browser: &mut Browser) {
@@ -100,7 +97,7 @@ fn check_changes(browser: &mut Browser) {
 fn check_pages(browser: &mut Browser) {
     let mut pages = |click: &str, script: &str| {
         let html = format!("{}<button onclick=\"{click}\">Next</button><script>{script}</script>", table(2));
-        read(browser, &html, json!({"next": "button"}))
+        read(browser, &html, json!({"next": "button", "doubtfulRows": "keep"}))
     };
     let turn = "rows.innerHTML = ''; add(2); this.disabled = true";
     assert_eq!(pages(&format!("{turn}; setTimeout(() => this.disabled = count == 6, 700)"), ""), counted(6));

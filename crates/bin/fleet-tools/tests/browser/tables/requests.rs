@@ -37,14 +37,11 @@ fn open_requests_are_awaited() {
 
 #[test]
 #[ignore = "needs chromium"]
-fn request_that_stays_open_is_a_warning() {
+fn request_that_stays_open_fails_unless_it_is_ignored() {
     let mut browser = Browser::start();
     browser.show(&format!("{PAGE}<script>fetch('/never')</script>"));
-    for seconds in [0, 30] {
-        let table = browser.call("table", json!({"timeoutSeconds": seconds}));
-        assert_eq!((numbers(&table).as_str(), &table["more"]), ("0", &json!(false)));
-        assert!(table["warnings"][0].to_string().contains("a request open"), "{table}");
-    }
+    browser.fails("table", json!({"timeoutSeconds": 1}), "timeout 408", "`waitForRequests: false`");
+    assert_eq!(numbers(&browser.call("table", json!({"waitForRequests": false}))), "0");
     // The request ends with its document. A response counts even if no script reads it.
     browser.show(&format!("{PAGE}<script>fetch('/uncached'); fetch('/missing')</script>"));
     check(&mut browser, "0");

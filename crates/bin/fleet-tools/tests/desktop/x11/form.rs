@@ -31,10 +31,14 @@ fn window_behind_a_dialog_gets_no_input() {
 
 #[test]
 #[ignore = "needs Xvfb, openbox, Tk and tesseract"]
-fn part_of_a_label_is_clicked_only_with_an_index() {
+fn part_of_a_label_counts_only_on_request() {
     let (mut client, desk) = open_form();
     let part = json!({"window": "Order", "text": "Save", "timeoutSeconds": 5});
-    client.fails("click", part, TIMEOUT, "only a part of a longer label");
+    for tool in ["click", "wait"] {
+        client.fails(tool, part.clone(), TIMEOUT, "only a part of a longer label: `Don");
+    }
+    assert_eq!(client.call("find", part)["matches"], json!([]));
+    client.call("wait", json!({"window": "Order", "text": "Save", "partial": true}));
     assert!(!desk.path("log").exists());
     client.call("click", json!({"window": "Order", "text": "Save", "index": 0}));
     desk.await_file("log", "discarded\n");

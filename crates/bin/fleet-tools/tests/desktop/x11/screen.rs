@@ -19,7 +19,7 @@ fn image_is_found_only_where_every_pixel_matches() {
     let [left, _, right] = [("left", 100, 1), ("middle", 700, 7), ("right", 1500, 1)].map(|(title, x, number)| {
         let options = format!("{FONT} -bg #f0c810 -geometry 30x5+{x}+800");
         let window = terminal(&mut client, title, &options, &format!("echo Order {number}; cat"));
-        client.call("wait", json!({"window": title, "text": "Order"}));
+        client.call("wait", json!({"window": title, "text": "Order", "partial": true}));
         window
     });
     let area = json!({"x": 0, "y": 0, "width": 80, "height": 16});
@@ -65,7 +65,7 @@ fn text_is_read_on_light_and_dark_backgrounds() {
     let read = client.call("readText", json!({"window": "light"}));
     assert_eq!(read["text"], "Invoice 2931 is open\nTotal: 1,284.75 EUR");
     client.call("wait", json!({"window": "dark", "text": "Invoices"}));
-    client.fails("click", json!({"text": "invoice"}), FAILED, "2 places match");
+    client.fails("click", json!({"text": "invoice", "partial": true}), FAILED, "2 places match");
     let clicked = client.call("click", json!({"text": "Send invoice"}));
     let [x, y, width, height] = desk.geometry(&dark);
     let cell = |axis: &str, start: i64, size: i64| (clicked[axis].as_i64().expect("it is a number") - start) / size;

@@ -20,7 +20,7 @@ fn windows_change_as_the_utilities_report() {
     client.fails("activateWindow", json!({"window": "bür"}), FAILED, "2 windows match: `Büro Ж` (class `XTerm`");
     client.fails("waitForWindow", json!({"window": "mail", "timeoutSeconds": 0.1}), TIMEOUT, "open windows: `Büro Ж`");
     let absent = client.call("waitForWindow", json!({"window": "mail", "gone": true}));
-    assert_eq!(json!([absent["wasShown"], absent["warningDetails"][0]["kind"]]), json!([false, "unconfirmed"]));
+    assert_eq!(absent, json!({"wasShown": false}));
     client.call("activateWindow", json!({"window": "büro"}));
     assert_eq!(desk.run("xdotool getwindowfocus").trim(), id.to_string());
 

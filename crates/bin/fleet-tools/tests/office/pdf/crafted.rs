@@ -1,6 +1,6 @@
 //! `text` with small files, each of which has one peculiarity of real ones.
 
-mod covers;
+mod hidden;
 
 use std::fs;
 
@@ -73,14 +73,21 @@ impl File {
         outcome.value["text"].clone()
     }
 
-    /// The text, which must come with one warning that names the page and `reason`.
+    /// Asserts that the file is refused for a character that it does not name in `text`.
     #[track_caller]
-    fn doubtful_text(self, reason: &str) -> Value {
-        let outcome = read(&self.bytes());
-        let warnings = outcome.value["warnings"].as_array().map(Vec::as_slice);
-        let is_expected = |warning: &str| warning.contains("page 1") && warning.contains(reason);
-        assert!(matches!(warnings, Some([Value::String(warning)]) if is_expected(warning)), "{outcome:?}");
-        outcome.value["text"].clone()
+    fn assert_unknown_in(self, text: &str) {
+        assert_refused(
+            &self.bytes(),
+            &format!("page 1 does not name a character in `{text}`; read it with `ocr.text`"),
+        );
+    }
+
+    /// Asserts that only text recognition can read the page.
+    #[track_caller]
+    fn assert_needs_recognition(self) {
+        let folder = TempDir::new().expect("a folder");
+        fs::write(folder.path().join("a.pdf"), self.bytes()).expect("it is written");
+        client("pdf", folder.path()).fails("tables", json!({"path": "a.pdf"}), INVALID, "fonts name no characters");
     }
 }
 
@@ -130,6 +137,12 @@ fn forms_are_drawn_at_their_place_and_hidden_text_is_not() {
 }
 
 #[test]
+fn replacement_for_an_indent_is_a_space() {
+    let content = "BT /F 10 Tf 50 700 Td (a) Tj /Span <</ActualText <FEFF0007> >> BDC ( ) Tj EMC (b) Tj ET";
+    assert_eq!(File::new(content).text(), "a b");
+}
+
+#[test]
 fn long_replacement_that_is_used_again_and_again_is_refused() {
     let content = format!("BT /F 10 Tf 50 700 Td (Total) Tj ET {}", "/Span /Long BDC EMC ".repeat(25));
     for (character, is_stream) in [("x", false), ("\0", false), ("\0", true)] {
@@ -174,28 +187,30 @@ fn the_encoding_of_an_embedded_font_counts() {
         &[0, 2, b'a', 0xe9],                         // their codes
         &[0, 3, 1, 1, 2, 3, 4, 14, 14, 14],          // empty outlines
     ];
-    for (program, text) in [(program.concat(), "aaé"), (b"unreadable".to_vec(), "aa\u{fffd}")] {
+    let file = |program: Vec<u8>| {
         let font = |file: &mut File| {
             let program = file.document.add_object(Stream::new(dictionary! {}, program));
             dictionary! {"Subtype" => "Type1", "FontDescriptor" => dictionary! {"FontFile3" => program}}
         };
-        assert_eq!(File::with_font(font, r"(aa\351)").text(), text);
-    }
+        File::with_font(font, r"(aa\351)")
+    };
+    assert_eq!(file(program.concat()).text(), "aaé");
+    file(b"unreadable".to_vec()).assert_unknown_in("aa\u{fffd}");
 }
 
 #[test]
-fn unknown_characters_are_marked_or_refuse_the_page() {
+fn unknown_characters_refuse_the_page() {
     let font = |file: &mut File| {
         let table = "2 beginbfchar <0009> <> <0008> <0000> endbfchar 1 beginbfrange <0001> <0003> <0061> endbfrange";
         let mut font = composite("Identity-H", "Identity");
         font.set("ToUnicode", file.stream(dictionary! {}, table));
         font
     };
-    let result = read(&File::with_font(font, "<0001 0002 0007 0003>").bytes()).value;
-    assert_eq!(json!([result["text"], result["pagesWithUnknownCharacters"]]), json!(["ab\u{fffd}c", [1]]));
-    let result = read(&File::with_font(font, "<0001 0002 0009>").bytes()).value;
-    assert_eq!(json!([result["text"], result["pagesWithUnknownCharacters"]]), json!(["ab", []]));
-    assert_refused(&File::with_font(font, "<0001 0007 0008>").bytes(), "page 1 has fonts that do not name");
+    File::with_font(font, "<0001 0002 0007 0003>").assert_unknown_in("ab\u{fffd}c");
+    let icon = read(&File::with_font(font, "<0007> Tj 30 0 Td <0001 0002>").bytes()).value;
+    assert_eq!(json!([icon["text"], icon["pagesWithUnknownCharacters"]]), json!(["\u{fffd} ab", [1]]));
+    assert_eq!(File::with_font(font, "<0001 0002 0009>").text(), "ab");
+    File::with_font(font, "<0001 0007 0008>").assert_needs_recognition();
 }
 
 #[test]
@@ -207,7 +222,7 @@ fn a_deeply_nested_table_does_not_end_the_server() {
         font.set("Encoding", table);
         font
     };
-    assert_refused(&File::with_font(font, "<0001>").bytes(), "page 1 has fonts that do not name");
+    File::with_font(font, "<0001>").assert_needs_recognition();
 }
 
 #[test]
@@ -265,7 +280,7 @@ fn a_damaged_page_is_not_returned_in_part() {
     assert_refused(&compressed(|data| data[20] ^= 1).bytes(), "page 1 is damaged");
     assert_eq!(compressed(|data| data.truncate(data.len() - 4)).text(), "Total", "only the checksum is missing");
     let change_checksum = |data: &mut Vec<u8>| data.iter_mut().rev().take(2).for_each(|byte| *byte ^= 1);
-    assert_eq!(compressed(change_checksum).doubtful_text("a wrong checksum"), "Total");
+    assert_refused(&compressed(change_checksum).bytes(), "page 1 is damaged");
 }
 
 #[test]
@@ -357,16 +372,16 @@ fn notes_and_values_appear_exactly_once() {
 }
 
 #[test]
-fn value_with_a_damaged_character_is_marked_and_not_lost() {
+fn value_with_a_damaged_character_is_refused() {
     for value in [&b"\xfe\xff\x001\x002\xd8\x00"[..], b"\xfe\xff\x001\x002\x00", b"\xef\xbb\xbf12\xff"] {
         let field = dictionary! {"FT" => "Tx", "V" => Object::string_literal(value.to_vec())};
-        assert_eq!(annotated(File::new(TOTAL), field).text(), "Total 12\u{fffd}");
+        annotated(File::new(TOTAL), field).assert_unknown_in("Total 12\u{fffd}");
     }
 }
 
 #[test]
 fn text_strings_lose_no_byte() {
-    for (value, text) in [(&b"\xad12"[..], "-12"), (b"1\x9f2", "1\u{fffd}2"), (b"Zo\xeb\t5\xa0\0", "Zoë 5€")] {
+    for (value, text) in [(&b"\xad12"[..], "-12"), (b"Zo\xeb\t5\xa0\0", "Zoë 5€")] {
         let field = dictionary! {"FT" => "Tx", "V" => Object::string_literal(value)};
         assert_eq!(annotated(File::new(TOTAL), field).text(), format!("Total {text}"));
     }
@@ -391,11 +406,11 @@ fn with_table(entries: Dictionary, table: &str, string: &str) -> File {
 fn a_flawed_entry_does_not_discard_the_table_of_a_font() {
     let table = "2 beginbfchar <20> /space <31> <0039> endbfchar
         2 beginbfrange <41> <43> [<0416> <20AC>] <61> <62> <0078> endbfrange";
-    assert_eq!(with_table(dictionary! {}, table, "(AB 1ab)").doubtful_text("a font"), "Ж€ 9xy");
+    assert_eq!(with_table(dictionary! {}, table, "(AB 1ab)").text(), "Ж€ 9xy");
 }
 
 #[test]
-fn a_damaged_table_of_a_font_gives_a_warning() {
+fn a_damaged_table_of_a_font_is_not_trusted() {
     let tables = [
         "no table at all",
         "1 beginbfchar <31> 57 endbfchar endcmap",
@@ -405,9 +420,9 @@ fn a_damaged_table_of_a_font_gives_a_warning() {
         "1 beginbfchar <41> <0041> endbfchar 1 beginbfchar <31> <00",
     ];
     for table in tables {
-        assert_eq!(with_table(dictionary! {}, table, "(A1)").doubtful_text("a font"), "A1", "{table}");
+        with_table(dictionary! {}, table, "(1)").assert_needs_recognition();
     }
-    assert_eq!(with_table(dictionary! {"Filter" => "FlateDecode"}, "damaged", "(A1)").doubtful_text("a font"), "A1");
+    with_table(dictionary! {"Filter" => "FlateDecode"}, "damaged", "(A1)").assert_needs_recognition();
     assert_eq!(with_table(dictionary! {}, "begincmap endcmap", "(A1)").text(), "A1", "an empty table is valid");
 }
 
@@ -428,8 +443,8 @@ fn bitmap_glyphs_are_read_unless_they_are_renumbered() {
     };
     for prefix in ["", "a"] {
         assert_eq!(file(prefix, b' ', "(Total 12)").text(), "Total 12");
-        assert_eq!(file(prefix, b' ', r"(Caf\351)").doubtful_text("Western European"), "Café");
-        assert_refused(&file(prefix, 0, "(Total 12)").bytes(), "page 1 has fonts that do not name");
+        file(prefix, b' ', r"(Caf\351)").assert_unknown_in("Caf\u{fffd}");
+        file(prefix, 0, "(Total 12)").assert_needs_recognition();
     }
 }
 

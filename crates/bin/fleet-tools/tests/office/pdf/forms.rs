@@ -166,18 +166,16 @@ fn values_that_nobody_would_see_are_refused() {
 
 #[test]
 #[ignore = "needs reportlab"]
-fn fields_without_pictures_do_not_change_silently() {
+fn buttons_without_pictures_are_refused() {
     let (folder, mut pdf) = form();
     change_form(folder.path(), |document, _| {
         for widget in document.objects.values_mut().filter_map(|object| object.as_dict_mut().ok()) {
             if widget.remove(b"AP").is_some() {
                 widget.set("AS", "Off");
-                widget.set("AA", dictionary! {"F" => dictionary! {}});
             }
         }
     });
     let fill = json!({"path": "changed.pdf", "values": {}, "to": "out.pdf"});
-    assert!(pdf.call("fill", fill.clone())["warnings"][0].as_str().unwrap().contains("scripts were not run"));
     pdf.fails("fill", with(&fill, json!({"values": {"size": "Yes"}})), INVALID, "cannot be told apart");
 }
 
@@ -193,6 +191,14 @@ fn protected_forms_stay_protected_or_are_refused() {
         pdf.call("fill", fill.clone());
         assert_eq!(stored(folder, "out.pdf")["name"], "u:Zoë");
         judge(folder, "qpdf", &["--requires-password", "out.pdf"]);
+
+        pdf.call("pages", json!({"path": "changed.pdf", "pages": 1, "to": "page.pdf", "password": "sesame"}));
+        pdf.call("split", json!({"path": "changed.pdf", "to": ".", "password": "sesame"}));
+        pdf.call("merge", json!({"from": ["form.pdf", "changed.pdf"], "to": "all.pdf", "password": "sesame"}));
+        for path in ["page.pdf", "changed-1.pdf", "all.pdf"] {
+            judge(folder, "qpdf", &["--requires-password", path]);
+            assert!(judge(folder, "pdftotext", &["-upw", "sesame", path, "-"]).contains("Application"), "{path}");
+        }
     }
     judge(folder, "qpdf", &["--encrypt", "", "owner", "256", "--modify=none", "--", "form.pdf", "changed.pdf"]);
     pdf.fails("fill", fill.clone(), INVALID, "does not permit");
@@ -204,7 +210,7 @@ fn protected_forms_stay_protected_or_are_refused() {
     });
     pdf.fails("fill", fill.clone(), INVALID, "it is signed");
     change_form(folder, |_, form| form.set("XFA", Object::Array(Vec::new())));
-    assert!(pdf.call("fill", fill.clone())["warnings"][0].as_str().unwrap().contains("XFA"));
+    pdf.call("fill", fill.clone());
     assert!(!judge(folder, "qpdf", &["--json", "out.pdf"]).contains("/XFA"));
     change_form(folder, |document, form| {
         form.set("XFA", Object::Array(Vec::new()));
@@ -215,9 +221,39 @@ fn protected_forms_stay_protected_or_are_refused() {
 
 #[test]
 #[ignore = "needs reportlab"]
-fn flattening_names_the_fields_that_were_not_printed() {
-    let (_folder, mut pdf) = form();
-    let result =
-        pdf.call("fill", json!({"path": "screen.pdf", "to": "a.pdf", "values": {"name": "A"}, "flatten": true}));
-    assert_eq!(result["warnings"], json!(["these fields were only for the screen, and are now printed too: `hint`"]));
+fn flattening_leaves_out_fields_for_the_screen() {
+    let (folder, mut pdf) = form();
+    let fill = json!({"path": "screen.pdf", "to": "a.pdf", "values": {"name": "A"}, "flatten": true});
+    pdf.call("fill", fill.clone());
+    assert_eq!(shown(folder.path(), "a.pdf"), "A");
+    pdf.fails("fill", with(&fill, json!({"values": {"hint": "B"}})), INVALID, "only for the screen");
+}
+
+/// Sets an entry of the field with this `index` in `changed.pdf`.
+fn change_field(folder: &Path, index: usize, key: &str, value: Object) {
+    change_form(folder, |document, form| {
+        let field = form.get(b"Fields").and_then(|fields| fields.as_array()?[index].as_reference()).expect("a field");
+        document.get_dictionary_mut(field).expect("a field").set(key, value);
+    });
+}
+
+#[test]
+#[ignore = "needs reportlab and qpdf"]
+fn calculated_field_needs_a_value() {
+    let (folder, mut pdf) = form();
+    change_field(folder.path(), 4, "AA", dictionary! {"C" => dictionary! {}}.into());
+    let fill = json!({"path": "changed.pdf", "values": {"code": 5}, "to": "out.pdf"});
+    pdf.fails("fill", fill.clone(), INVALID, "calculate to `values`: `number`");
+    assert!(!folder.path().join("out.pdf").exists());
+
+    pdf.call("fill", with(&fill, json!({"values": {"code": 5, "number": 50}})));
+    assert_eq!(stored(folder.path(), "out.pdf")["number"], "u:50");
+}
+
+#[test]
+#[ignore = "needs reportlab"]
+fn different_fields_of_one_name_are_refused() {
+    let (folder, mut pdf) = form();
+    change_field(folder.path(), 4, "T", Object::string_literal("name"));
+    pdf.fails("fields", json!({"path": "changed.pdf"}), INVALID, "several fields are named `name`");
 }

@@ -163,7 +163,7 @@ fn public_files_have_the_words_that_poppler_finds() {
     for path in paths.filter(|path| path.extension().is_some_and(|extension| extension == "pdf")) {
         let expected = judge(&path);
         if expected.trim().is_empty() {
-            client("pdf", Path::new(".")).fails("text", json!({"path": path}), INVALID, "OCR");
+            client("pdf", Path::new(".")).fails("tables", json!({"path": path}), INVALID, "`ocr.text`");
             continue;
         }
         let text = text(&path);

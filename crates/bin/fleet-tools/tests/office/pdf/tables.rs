@@ -26,7 +26,7 @@ fn rows() -> Vec<[String; 4]> {
 fn assert_table(folder: &Path, path: &str) {
     let result = client("pdf", folder).call("tables", json!({"path": path, "header": false}));
     let table = &result["tables"][0];
-    assert_eq!(json!([result["count"], table["rows"], table["warnings"]]), json!([1, rows(), []]), "{path}");
+    assert_eq!(json!([result["count"], table["rows"]]), json!([1, rows()]), "{path}");
     assert!(table["pages"].as_array().expect("a list").len() > 1, "{path}");
 }
 
@@ -41,7 +41,7 @@ fn tables_keep_empty_and_wrapped_cells_over_pages() {
     }
     let mut pdf = client("pdf", folder.path());
     let result = pdf.call("tables", json!({"path": "top.pdf", "columns": ["amount"]}));
-    let first = json!({"Description": "Office chair", "Note": "", "Quantity": "1", "Amount": "7.50"});
+    let first = json!({"Description": "Office chair", "Note": "", "Quantity": "1", "amount": "7.50"});
     assert_eq!(result["tables"][0]["rows"][0], first);
     pdf.fails("tables", json!({"path": "top.pdf", "columns": ["Price"]}), INVALID, "`Description | Note |");
 
@@ -50,11 +50,6 @@ fn tables_keep_empty_and_wrapped_cells_over_pages() {
         table["rows"],
         json!([["Item", "Amount"], ["Chair with arms", "10.00"], ["Desk", "20.00"], ["Lamp", "5.00"]])
     );
-    let warnings = [
-        "`with arms` is added to the row above, but may be a row of its own",
-        "a later page is read as its continuation, but does not repeat its titles",
-    ];
-    assert_eq!(table["warnings"], json!(warnings));
     let result = pdf.call("tables", json!({"path": public_folder().join("multicolumn.pdf"), "header": false}));
     assert_eq!(
         result["tables"][0]["rows"][2],
@@ -101,38 +96,79 @@ fn an_address_is_not_part_of_the_table_below_it() {
     let folder = TempDir::new().unwrap();
     python(folder.path(), include_str!("letter.py"));
     let result = client("pdf", folder.path()).call("tables", json!({"path": "letter.pdf"}));
-    let items = &result["tables"][1];
+    let items = &result["tables"][0];
     assert_eq!(items["columns"], json!(["Pos", "Description", "Qty", "Unit price", "Amount"]));
-    assert_eq!(each(&items["rows"], "Qty"), json!(["2", "1", "12", "1", "", "", ""]));
+    assert_eq!(each(&items["rows"], "Qty"), json!(["2", "1", "12", "1"]));
+    assert_eq!(each(&items["setAside"], "kind"), json!(["total", "total", "total"]));
 }
 
 #[test]
 #[ignore = "needs reportlab"]
-fn lost_rows_and_joined_numbers_cause_warnings() {
+fn table_continues_at_a_row_that_fits() {
     let folder = TempDir::new().unwrap();
     python(folder.path(), include_str!("doubts.py"));
     let mut pdf = client("pdf", folder.path());
-    let cases: [(&str, &[&str]); 11] = [
-        ("boxed.pdf", &["it has only titles; read rows without lines below them with `area` and `header: false`"]),
-        ("groups.pdf", &["rows may be missing: `Lamp 3 30.00` on page 2 is above the titles"]),
-        ("gap.pdf", &["rows may be missing: `Lamp 3 30.00` on page 1 fits its columns"]),
-        ("heading.pdf", &["rows may be missing: `Lamp 3 30.00` on page 1 fits its columns"]),
-        ("last.pdf", &["rows may be missing: `Lamp 30.00` on page 2 fits its columns"]),
-        ("word.pdf", &["rows may be missing: `Lamp some 30.00` on page 2 fits its columns"]),
-        ("other.pdf", &[]),
-        ("shared.pdf", &["separate numbers share a cell, such as `1` and `10.00`"]),
-        ("total.pdf", &[]),
-        ("mark.pdf", &["separate numbers share a cell, such as `10.00` and `7`"]),
-        ("ruled-mark.pdf", &["separate numbers share a cell, such as `10.00` and `7`"]),
+    let cases: [(&str, &[&str]); 8] = [
+        ("boxed", &["Chair", "Desk"]),
+        ("groups", &["Chair", "Desk", "Lamp", "Sofa"]),
+        ("gap", &["Chair", "Desk", "Lamp"]),
+        ("heading", &["Chair", "Desk", "Lamp", "Sofa"]),
+        ("section", &["Chair", "Desk", "Lamp", "Sofa"]),
+        ("details", &["Chair Oak", "Desk Pine"]),
+        ("other", &["Chair", "Desk"]),
+        ("total", &["Chair", "Desk"]),
     ];
-    for (path, warnings) in cases {
-        let result = pdf.call("tables", json!({"path": path, "columns": ["Item"]}));
-        assert_eq!(each(&result["tables"], "warnings"), json!([warnings]), "{path}");
+    for (name, items) in cases {
+        let result = pdf.call("tables", json!({"path": format!("{name}.pdf"), "columns": ["Item"]}));
+        assert_eq!(json!([result["count"], each(&result["tables"][0]["rows"], "Item")]), json!([1, items]), "{name}");
     }
-    let details = &pdf.call("tables", json!({"path": "gap.pdf"}))["warningDetails"];
-    assert_eq!(details, &json!([{"kind": "incomplete", "text": cases[2].1[0], "place": "table 1, page 1"}]));
-    let result = pdf.call("tables", json!({"path": "twice.pdf", "header": false}));
-    assert_eq!(result["tables"][0]["warnings"][0], "the first row on page 2 is left out as a repetition of the titles");
+}
+
+#[test]
+#[ignore = "needs reportlab"]
+fn doubtful_tables_fail_and_name_an_argument() {
+    let folder = TempDir::new().unwrap();
+    python(folder.path(), include_str!("doubts.py"));
+    let mut pdf = client("pdf", folder.path());
+    for (name, reason) in [
+        (
+            "last",
+            "may continue with `Lamp 30.00` on page 2, which does not fit its columns; limit it with `area` or `pages`",
+        ),
+        ("mark", "`10.00 7` in one cell; read its columns separately with `area`"),
+        ("ruled-mark", "`10.00 7` in one cell"),
+        ("overflow", "across the line between two columns"),
+        ("untitled", "has no row with titles; set `header: false`"),
+        ("list", "no table was found; name its `columns`"),
+        ("wrong-total", "`doubtfulRows`"),
+        ("subtotal", "`doubtfulRows`"),
+    ] {
+        pdf.fails("tables", json!({"path": format!("{name}.pdf")}), INVALID, reason);
+    }
+
+    let mut rows = |arguments: Value| pdf.call("tables", arguments)["tables"][0]["rows"].as_array().map(Vec::len);
+    assert_eq!(rows(json!({"path": "last.pdf", "pages": 1})), Some(2));
+    assert_eq!(rows(json!({"path": "untitled.pdf", "header": false})), Some(4));
+    assert_eq!(rows(json!({"path": "wrong-total.pdf", "doubtfulRows": "skip"})), Some(2));
+}
+
+#[test]
+#[ignore = "needs reportlab"]
+fn merged_cells_are_repeated_and_title_rows_joined() {
+    let folder = TempDir::new().unwrap();
+    python(folder.path(), include_str!("merged.py"));
+    let mut pdf = client("pdf", folder.path());
+    let mut table = |name: &str| pdf.call("tables", json!({"path": format!("{name}.pdf")}))["tables"][0].take();
+    for name in ["grid", "grouped", "plain"] {
+        let table = table(name);
+        assert_eq!(
+            table["columns"],
+            json!(["Region", "2024 Units", "2024 Amount", "2025 Units", "2025 Amount"]),
+            "{name}"
+        );
+        assert_eq!(each(&table["rows"], "2025 Amount"), json!(["20.00", "45.00", "61.00"]), "{name}");
+    }
+    assert_eq!(each(&table("tall")["rows"], "Customer"), json!(["North", "North", "South"]));
 }
 
 #[test]
@@ -144,12 +180,12 @@ fn gaps_divide_what_drawn_lines_do_not() {
     for (name, count) in
         [("missing-line", 4), ("only-titles", 4), ("groups", 4), ("narrow", 4), ("one-item", 1), ("caption", 4)]
     {
-        let result = pdf.call("tables", json!({"path": format!("{name}.pdf")}));
+        let result = pdf.call("tables", json!({"path": format!("{name}.pdf"), "columns": ["Name"]}));
         let table = &result["tables"][0];
         let rate = if name == "groups" { "fair" } else { "4.55 EUR" };
         let first = json!({"Name": "Ada Hill", "Team": "Sales", "Rate": rate, "State": "open"});
-        let found = json!([table["rows"][0], table["rows"].as_array().map(Vec::len), table["warnings"]]);
-        assert_eq!(found, json!([first, count, []]), "{name}");
+        let found = json!([table["rows"][0], table["rows"].as_array().map(Vec::len)]);
+        assert_eq!(found, json!([first, count]), "{name}");
         assert_eq!(table["notes"][0].as_str().is_some_and(|note| note.starts_with("Table 1:")), name == "caption");
     }
 
@@ -161,17 +197,9 @@ fn gaps_divide_what_drawn_lines_do_not() {
     assert_eq!(table("years")["columns"][1], "Staff 2024 (000)");
     assert_eq!(each(&table("open-labels")["rows"], "Name"), json!(["Ada Hill", "Ben Roe", "Cy Fox", "Di Kay"]));
 
-    assert_eq!(
-        table("footnote")["warnings"],
-        json!(["its last row, `n: not known`, has no values, so it may be a note"])
-    );
-    assert_eq!(
-        table("no-titles")["warnings"],
-        json!(["its first row may not have the titles; set `columns` or `header`"])
-    );
-
-    let warnings = pdf.call("tables", json!({"path": "units.pdf"}))["tables"][0]["warnings"].take();
-    assert_eq!(warnings, json!(["its first row has words above numbers, so it may be a part of the titles"]));
+    assert_eq!(each(&table("footnote")["rows"], "Name"), json!(["A", "B", "C"]));
+    assert_eq!(table("units")["columns"], json!(["Name", "Team in kg", "Rate per hour", "State in all"]));
+    pdf.fails("tables", json!({"path": "no-titles.pdf"}), INVALID, "`header: false`");
 }
 
 #[test]

@@ -129,10 +129,7 @@ fn own_certificate_of_the_server_is_trusted() {
 
 #[test]
 #[ignore = "needs python3-pyftpdlib"]
-fn absence_in_a_folder_without_a_listing_has_a_warning() {
-    for (option, kind) in [("unlisted", json!("unconfirmed")), ("", json!(null))] {
-        let mut partner = Partner::python("ftp", option);
-        let info = partner.call("info", json!({"path": "a"}));
-        assert_eq!(json!([info["exists"], info["warningDetails"][0]["kind"]]), json!([false, kind]));
-    }
+fn absence_in_a_folder_without_a_listing_is_an_error() {
+    assert_eq!(Partner::python("ftp", "").call("info", json!({"path": "a"}))["exists"], false);
+    Partner::python("ftp", "unlisted").fails("info", json!({"path": "a"}), "validation 400", "it may exist");
 }

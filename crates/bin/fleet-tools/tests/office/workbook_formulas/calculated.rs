@@ -19,12 +19,25 @@ fn read_gives_the_results_after_a_write() {
     let (_, written) = book.write(json!({"cells": {"A1": 4}}));
     let (result, calculated) = book.change("calculate", json!({}));
     let errors = json!([{"sheet": "Data", "cell": "E1", "error": "#DIV/0!"}]);
-    assert_eq!(result, json!({"path": "a.xlsx", "count": 6, "errors": errors, "errorCount": 1}));
+    assert_eq!(result, json!({"path": "a.xlsx", "count": 6, "libreOfficeCount": 0, "errors": errors, "errorCount": 1}));
     assert_eq!(book.read("Data", "A1:F1"), json!([[4, 12, "a<12", true, "#DIV/0!", ""]]));
     assert_eq!(book.read("P&L's", "A1:A1"), json!([[13]]));
     assert_eq!(calculated.cell("B1"), r#"<c r="B1"><f>A1*3</f><v>12</v></c>"#);
     let others = |file: &Xlsx| file.0.clone().into_iter().filter(|(name, _)| name != SHEET && name != OTHER_SHEET);
     assert!(others(&written).eq(others(&calculated)));
+}
+
+#[test]
+#[ignore = "needs the cargo feature `formulas`"]
+fn text_whose_day_may_be_its_month_is_no_date() {
+    for formula in ["A1+30", "MONTH(A1)", "DATEVALUE(A1)", "IFERROR(A1+0,0)", r#""3/4/2025"+0"#] {
+        let mut book = Xlsx::new(&[&format!("01/02/2025|={formula}")]).open();
+        book.tool_refuses("calculate", json!({}), "Data!B1 reads a text as a date");
+    }
+
+    let mut book = Xlsx::new(&[r#"01/02/2025|=DATE(RIGHT(A1,4),MID(A1,4,2),LEFT(A1,2))|=A1|="1/13/2025"+0"#]).open();
+    book.change("calculate", json!({}));
+    assert_eq!(book.read("Data", "B1:D1"), json!([[45689, "01/02/2025", 45670]]));
 }
 
 #[test]
@@ -183,9 +196,7 @@ fn libreoffice_calculates_only_what_the_library_refuses() {
     assert_eq!(book.read("Data", "B1:I1"), json!([["$1,234.50", 9, 2469, "text", "late", "#VALUE!", true, 45747.5]]));
     assert_eq!(book.read("P&L's", "A1:A1"), json!([[2470]]));
     assert!(calculated.cell("D1").contains(r#"<f>INDIRECT("A"&amp;1)*2</f>"#));
-    let warning = &result["warningDetails"][0];
-    assert_eq!(json!([warning["kind"], warning["place"], result["errorCount"]]), json!(["calculation", "Data!B1", 1]));
-    assert!(warning["text"].as_str().unwrap().starts_with("LibreOffice has calculated 8 of its cells"), "{warning}");
+    assert_eq!(json!([result["libreOfficeCount"], result["errorCount"]]), json!([8, 1]));
 }
 
 #[test]
@@ -245,7 +256,7 @@ fn results_equal_those_of_libreoffice() {
     office.python("formulas.py", &["create", "cases.xlsx"]);
     office.convert(&["cases.xlsx"], "xlsx", "saved");
     let result = client("sheet", office.path()).call("calculate", json!({"path": "cases.xlsx"}));
-    assert_eq!(result.get("warnings"), None, "the library calculates all of them");
+    assert_eq!(result["libreOfficeCount"], 0, "the library calculates all of them");
     let count: usize = source("tests/office/formulas.txt")
         .lines()
         .filter(|it| !it.is_empty() && !it.starts_with('#'))

@@ -1,8 +1,8 @@
 //! `alert notification`: who is notified when the jobs of a workflow, queue or schedule fail.
 
 use clap::{Args, Subcommand};
-use fleet_operations::notifications::{self, Listing, Rule};
-use fleet_operations::views::alert::FailureRule;
+use fleet_operations::alerts::notifications::{self, Listing, Rule};
+use fleet_operations::alerts::views::FailureRule;
 
 use crate::error::Failure;
 use crate::render;

@@ -2,7 +2,7 @@
 
 use clap::{Args, Subcommand};
 use fleet_core::Error;
-use fleet_operations::receivers::{self, Change, New, Settings, Which};
+use fleet_operations::alerts::receivers::{self, Change, New, Settings, Which};
 
 use crate::commands::confirm;
 use crate::commands::secret::value::read_optional;
@@ -44,8 +44,8 @@ pub(super) enum Command {
     },
     /// Delete a receiver and its waiting notifications
     Delete {
-        /// Name of the receiver
-        name: String,
+        #[command(flatten)]
+        which: Which,
         /// Do not ask for confirmation
         #[arg(short, long)]
         yes: bool,
@@ -122,9 +122,10 @@ pub(super) async fn run(session: &Session, site: Option<&str>, command: Command)
         Command::Set { name, flags, clear } => {
             session.run(receivers::SET, site, Change { name, settings: flags.read()?, clear }).await?
         }
-        Command::Delete { name, yes } => {
-            confirm(yes, &format!("Delete the receiver {} and its waiting notifications?", render::one_line(&name)))?;
-            let deleted = session.run(receivers::DELETE, site, Which { name }).await?;
+        Command::Delete { which, yes } => {
+            let name = render::one_line(&which.name);
+            confirm(yes, &format!("Delete the receiver {name} and its waiting notifications?"))?;
+            let deleted = session.run(receivers::DELETE, site, which).await?;
             return Ok(render::data(session.format, &deleted, || format!("Deleted the receiver {}.", deleted.name))?);
         }
     };

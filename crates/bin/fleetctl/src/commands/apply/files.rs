@@ -8,8 +8,8 @@ use std::path::Path;
 
 use fleet_core::{Error, ErrorKind, wildcard};
 use fleet_effects::language_of;
-use fleet_operations::folders::Folder;
-use fleet_operations::views::folder::ObjectId;
+use fleet_operations::workflows::folders::Folder;
+use fleet_operations::workflows::folders::views::ObjectId;
 use fleet_workflow::source::{self, Content, Member, Node, Position, Tree};
 
 use crate::code::read_workflows;

@@ -91,7 +91,7 @@ fn decide_now(question: &ApprovalQuestion) -> Result<Outcome, Error> {
             Err(why) if fields(form).is_empty() => {
                 return Err(invalid(format!("the form cannot be filled here: {why}")));
             }
-            Err(why) => render::say(&render::plain(&why)),
+            Err(why) => render::say(&render::plain(&why.to_string())),
         }
     }
 }

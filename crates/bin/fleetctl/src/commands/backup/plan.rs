@@ -3,8 +3,8 @@
 use clap::{Args, Subcommand};
 use fleet_core::Error;
 use fleet_operations::Nothing;
-use fleet_operations::backups::{self, PlanChange};
-use fleet_operations::views::backup::BackupPlan;
+use fleet_operations::backup::views::BackupPlan;
+use fleet_operations::backup::{self, PlanChange};
 
 use crate::commands::confirm;
 use crate::commands::secret::value::{is_typed, read_optional};
@@ -91,11 +91,11 @@ impl PlanFlags {
 pub(super) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
     let has_passphrase = matches!(&command, Command::Set(flags) if flags.passphrase_file.is_some());
     let plan = match command {
-        Command::Show { site } => session.run(backups::PLAN, site.as_deref(), Nothing {}).await?,
-        Command::Set(flags) => session.run(backups::PLAN_SET, None, flags.read()?).await?,
+        Command::Show { site } => session.run(backup::PLAN, site.as_deref(), Nothing {}).await?,
+        Command::Set(flags) => session.run(backup::PLAN_SET, None, flags.read()?).await?,
         Command::Delete { yes } => {
             confirm(yes, "Delete the backup plan with its passphrase? The archives stay.")?;
-            session.run(backups::PLAN_DELETE, None, Nothing {}).await?
+            session.run(backup::PLAN_DELETE, None, Nothing {}).await?
         }
     };
     render::data(session.format, &plan, || table(&plan))?;

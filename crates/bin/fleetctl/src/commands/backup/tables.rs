@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use fleet_core::time::age;
 use fleet_core::{Clock, SystemClock, Timestamp};
-use fleet_operations::views::states::BackupState;
-use fleet_operations::views::{Archive, Backup, BackupReport, Backups, size};
+use fleet_operations::backup::views::{Archive, Backup, BackupReport, BackupState, Backups};
+use fleet_protocol::text::size;
 
 use crate::render::{self, minute};
 use crate::table::Column;

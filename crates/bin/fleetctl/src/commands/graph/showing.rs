@@ -1,8 +1,8 @@
 //! The tables about graphs. Pure.
 
 use fleet_contracts::graph::{Difference, Edge, Item, Node, Property};
-use fleet_operations::views::graph::{Graph, GraphCommit, GraphSample, GraphTag};
-use fleet_operations::views::size;
+use fleet_operations::graphs::views::{Graph, GraphCommit, GraphSample, GraphTag};
+use fleet_protocol::text::size;
 
 use crate::render::{self, minute};
 use crate::sections::paragraphs;

@@ -1,8 +1,8 @@
 //! Tells what may have happened in a job that has stopped for a choice, and gives the command for each answer.
 
+use fleet_operations::jobs::views::Job;
+use fleet_operations::retries::views::RetryChoice;
 use fleet_operations::retries::{PREVIEW, Preview};
-use fleet_operations::views::Job;
-use fleet_operations::views::retry::RetryChoice;
 use fleet_protocol::FleetConnection;
 
 use crate::commands::follow;

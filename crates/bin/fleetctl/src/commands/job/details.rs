@@ -1,7 +1,7 @@
 //! `job get` for people: the job, its failed attempts and its tasks.
 
 use fleet_core::{Clock, SystemClock};
-use fleet_operations::views::job::{FailedAttempt, Job, Resolution};
+use fleet_operations::jobs::views::{FailedAttempt, Job, Resolution};
 use fleet_operations::words;
 use serde_json::Value;
 

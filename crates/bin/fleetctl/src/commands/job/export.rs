@@ -12,8 +12,8 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::input::Text;
+use fleet_operations::jobs::views::Job;
 use fleet_operations::jobs::{self, Page};
-use fleet_operations::views::Job;
 use tokio::time::Instant;
 
 use super::listing::Conditions;

@@ -9,8 +9,8 @@ use clap::Args;
 use fleet_core::text::{cut, is_direction_mark};
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::jobs;
-use fleet_operations::views::states::FileState;
-use fleet_operations::views::{self, JobFile, JobFiles};
+use fleet_operations::jobs::states::FileState;
+use fleet_operations::jobs::views::files::{JobFile, JobFiles};
 use fleet_protocol::FleetConnection;
 use fleet_protocol::download::Download;
 use serde::Serialize;
@@ -92,7 +92,7 @@ pub(super) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
 fn row(file: &JobFile) -> Vec<String> {
     let node =
         file.node.as_deref().into_iter().chain(file.replicated.then_some("replicated")).collect::<Vec<_>>().join(", ");
-    let (size, time) = (views::size(file.size), render::minute(file.at.as_deref()));
+    let (size, time) = (fleet_protocol::text::size(file.size), render::minute(file.at.as_deref()));
     vec![file.id.clone(), file.name.clone(), size, file.state.to_string(), file.task.clone(), time, node]
 }
 

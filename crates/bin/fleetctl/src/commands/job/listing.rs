@@ -6,10 +6,10 @@ use clap::Args;
 use clap::builder::{NonEmptyStringValueParser, PossibleValue, PossibleValuesParser, TypedValueParser};
 use fleet_core::{Clock, SystemClock, Timestamp};
 use fleet_operations::input::Text;
-use fleet_operations::jobs::{self, Page};
-use fleet_operations::views::Job;
-use fleet_operations::views::states::JobState;
-use fleet_operations::{filter, words};
+use fleet_operations::jobs::states::JobState;
+use fleet_operations::jobs::views::Job;
+use fleet_operations::jobs::{self, Page, filter};
+use fleet_operations::words;
 
 use crate::commands::follow::why;
 use crate::commands::selection::{self, Selection};

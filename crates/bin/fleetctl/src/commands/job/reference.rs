@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, JobId};
-use fleet_operations::filter::Conditions;
 use fleet_operations::input::Text;
+use fleet_operations::jobs::filter::Conditions;
+use fleet_operations::jobs::views::Job;
 use fleet_operations::jobs::{self, Page};
-use fleet_operations::views::Job;
 use fleet_protocol::pb::v1;
 
 use crate::error::invalid;

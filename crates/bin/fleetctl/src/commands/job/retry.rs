@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::retries::views::{RetryPlan, RetryPlans, RetrySteps};
 use fleet_operations::retries::{self, Preview, Retry};
-use fleet_operations::views::retry::RetrySteps;
-use fleet_operations::views::{RetryPlan, RetryPlans};
 use fleet_protocol::retries::{FAILED, JOB_AGAIN, is_correcting};
 
 use super::choices;

@@ -1,7 +1,7 @@
 //! `job runs`: each time that a job has reached a task, and the data of one such run.
 
 use clap::Args;
-use fleet_operations::views::{TaskRunData, TaskRuns};
+use fleet_operations::jobs::views::runs::{TaskRunData, TaskRuns};
 use fleet_operations::{jobs, words};
 
 use super::Which;

@@ -5,8 +5,8 @@ use std::time::Duration;
 use clap::Args;
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_operations::input::Text;
-use fleet_operations::requests::{self, Sending};
-use fleet_operations::views::states::RequestState;
+use fleet_operations::jobs::requests::{self, Sending};
+use fleet_operations::jobs::states::RequestState;
 use tokio::time::Instant;
 
 use super::Which;

@@ -11,9 +11,9 @@ use clap::Args;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use fleet_operations::alerts::{self, NewAnnouncement};
 use fleet_operations::input::Moment;
-use fleet_operations::nodes::{self, Drain};
-use fleet_operations::views::states::NodeState;
-use fleet_operations::{backups, maintenance};
+use fleet_operations::members::nodes::views::NodeState;
+use fleet_operations::members::nodes::{self, Drain};
+use fleet_operations::{backup, maintenance};
 use serde_json::json;
 use tokio::time::Instant;
 
@@ -143,7 +143,7 @@ impl Procedure<'_> {
             Step::Announce => self.announce("has begun", flags.timeout.saturating_add(flags.monitor)).await,
             Step::Drain => self.drain().await,
             Step::Wait => target.wait(session, flags.timeout).await.map(drop),
-            Step::Backup => target.run(session, backups::CREATE, backups::New { to: None, wait: None }).await.map(drop),
+            Step::Backup => target.run(session, backup::CREATE, backup::New { to: None, wait: None }).await.map(drop),
             Step::Execute => {
                 if let Some(command) = &flags.exec {
                     execute(command, &target.node).await?;

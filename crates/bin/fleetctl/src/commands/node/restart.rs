@@ -5,11 +5,12 @@ use std::time::Duration;
 use clap::Args;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::maintenance::nodes::{Restart, Wait};
+use fleet_operations::maintenance::views::NamedNode;
+use fleet_operations::members::nodes;
+use fleet_operations::members::nodes::views::NodeState;
+use fleet_operations::services::views::Service;
 use fleet_operations::shortlist::Shortlist;
-use fleet_operations::views::Service;
-use fleet_operations::views::maintenance::NamedNode;
-use fleet_operations::views::states::NodeState;
-use fleet_operations::{Operation, maintenance, nodes, services};
+use fleet_operations::{Operation, maintenance, services};
 use serde_json::json;
 use tokio::time::Instant;
 

@@ -4,13 +4,12 @@ use std::time::Duration;
 
 use clap::Args;
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::checks::views::CheckResult;
 use fleet_operations::input::Text;
-use fleet_operations::jobs::{self, Submission};
-use fleet_operations::nodes;
-use fleet_operations::views::Node;
-use fleet_operations::views::maintenance::Finding;
-use fleet_operations::views::states::{CheckResult, NodeState};
-use fleet_operations::workflows::Source;
+use fleet_operations::maintenance::views::Finding;
+use fleet_operations::members::nodes;
+use fleet_operations::members::nodes::views::{Node, NodeState};
+use fleet_operations::submission::{self, Source, Submission};
 
 use super::Target;
 use crate::commands::follow::{Shown, completed, follow};
@@ -68,7 +67,7 @@ async fn test_job(session: &Session, target: &Target) -> Result<String, Failure>
         priority: Some(TEST_PRIORITY),
         ..Submission::default()
     };
-    let job = session.run(jobs::SUBMIT, None, submission).await?.job_id;
+    let job = session.run(submission::SUBMIT, None, submission).await?.job_id;
     let client = session.patient_client();
     let ended = follow(session, &client, &job, Shown { changes: false, tasks: false }, Some(TEST_TIMEOUT)).await?;
     completed(&client, &ended)?;

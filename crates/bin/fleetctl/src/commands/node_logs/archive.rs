@@ -6,7 +6,8 @@ use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use fleet_core::ErrorKind;
 use fleet_operations::input::Text;
-use fleet_operations::{node_logs, views};
+use fleet_operations::logs;
+use fleet_protocol::text::size;
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_duration};
@@ -30,14 +31,14 @@ pub(super) struct Flags {
 
 pub(super) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
     let (node, older_than_ms) = (Text(flags.node.unwrap_or_default()), Some(milliseconds(flags.older_than)));
-    let new = session.run(node_logs::ARCHIVE, flags.site.as_deref(), node_logs::Old { node, older_than_ms }).await?;
+    let new = session.run(logs::ARCHIVE, flags.site.as_deref(), logs::Old { node, older_than_ms }).await?;
     render::data(session.format, &new, || {
         let rows = new.archives.iter().map(|archive| {
             let result = match &archive.problem {
                 Some(problem) => format!("failed: {problem}"),
                 None => archive.file.as_deref().unwrap_or("no file is old enough").to_owned(),
             };
-            vec![archive.node.clone(), archive.files.to_string(), views::size(archive.bytes), result]
+            vec![archive.node.clone(), archive.files.to_string(), size(archive.bytes), result]
         });
         render::wrapped(&["NODE", "FILES", "SIZE", "ARCHIVE"], rows)
     })?;

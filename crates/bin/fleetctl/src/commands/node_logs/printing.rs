@@ -1,7 +1,8 @@
 //! Prints the lines of nodes, and on standard error the nodes and sites whose lines may be missing.
 
 use fleet_core::Error;
-use fleet_operations::views;
+use fleet_operations::logs::views::NodeLogLine;
+use fleet_operations::output::time;
 use fleet_protocol::pb::v1;
 
 use crate::render::{self, Format};
@@ -29,11 +30,11 @@ impl Printer {
         self.width = widths.fold(self.width, usize::max);
         for line in &response.lines {
             let text = || {
-                let (at, level) = (views::time(line.at_ms).unwrap_or_default(), line.level.to_uppercase());
+                let (at, level) = (time(line.at_ms).unwrap_or_default(), line.level.to_uppercase());
                 let (name, width) = (self.name(&line.site, &line.node), self.width);
                 render::one_line(&format!("{at} {name:width$} {level:>5} {}", line.message))
             };
-            if !render::item(self.format, &views::NodeLogLine::from(line), text)? {
+            if !render::item(self.format, &NodeLogLine::from(line), text)? {
                 return Ok(false);
             }
         }

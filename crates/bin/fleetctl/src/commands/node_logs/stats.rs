@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::{Args, ValueEnum};
-use fleet_operations::views;
+use fleet_operations::output::time;
 use fleet_protocol::node_logs::{LINES_MAX, Search};
 use fleet_protocol::pb::v1;
 use serde::Serialize;
@@ -118,8 +118,7 @@ fn groups(lines: &[v1::NodeLogLine], by: By) -> Vec<Group> {
             By::Node => format!("{}/{}", line.site, fields.get("robot").unwrap_or(&line.node)),
         };
         let group = groups.entry(name.clone()).or_default();
-        *group =
-            Group { name, count: group.count + 1, last_at: views::time(line.at_ms), last_line: line.message.clone() };
+        *group = Group { name, count: group.count + 1, last_at: time(line.at_ms), last_line: line.message.clone() };
     }
     let mut groups: Vec<Group> = groups.into_values().collect();
     groups.sort_by_key(|group| std::cmp::Reverse(group.count));

@@ -17,7 +17,7 @@ use fleet_batch::{Batch, Entry, Item, Items, Schema, unchecked};
 use fleet_core::{Error, ErrorKind, JobId, Timestamp};
 use fleet_operations::input::{Moment, Text};
 use fleet_operations::queues;
-use fleet_operations::workflows::Source;
+use fleet_operations::submission::Source;
 use fleet_protocol::row_digests::{FILE_AGAIN, Sampler};
 
 use self::data::{Data, DataFlags};
@@ -140,9 +140,9 @@ async fn schema_of(
         Err(error) if error.kind == ErrorKind::PermissionDenied && flags.workflow.is_none() => {
             let calls = session.calls_at(flags.site.as_deref(), true)?;
             let document = session.call(Box::pin(queues::item_schema(calls, flags.queue.clone()))).await?;
-            Ok(document.and_then(|document| document.map(Schema::of_document).transpose()))
+            Ok(document.map_err(String::from).and_then(|document| Ok(document.map(Schema::of_document).transpose()?)))
         }
-        file => Ok(file?.and_then(|file| Schema::of_workflow(&file))),
+        file => Ok(file?.and_then(|file| Ok(Schema::of_workflow(&file)?))),
     }
 }
 

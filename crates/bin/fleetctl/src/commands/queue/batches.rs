@@ -3,14 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use fleet_operations::batches::{self, Download, FileFormat, Listing, Rows, Selection};
 use fleet_operations::input::Text;
-use fleet_operations::views::batch::{Batch, BatchRow, first_fields};
+use fleet_operations::queues::batches::views::{Batch, BatchRow, first_fields};
+use fleet_operations::queues::batches::{self, Download, FileFormat, Listing, Rows, Selection};
 use fleet_operations::words;
 use fleet_workflow::validate::credential::is_credential;
 use serde_json::json;
 
-use super::Which;
+use super::Target;
 use crate::commands::job::files::write_new;
 use crate::error::{Failure, invalid};
 use crate::render::{self, Format};
@@ -31,7 +31,7 @@ const ROW_COLUMNS: [Column; 5] = [
 #[derive(Args, Debug)]
 pub(crate) struct ListFlags {
     #[command(flatten)]
-    which: Which,
+    target: Target,
     /// Page to show, as printed below the previous page [default: the first page]
     #[arg(long, value_name = "NEXT")]
     page: Option<String>,
@@ -69,7 +69,7 @@ pub(crate) struct RowsFlags {
 #[derive(Args, Debug)]
 pub(crate) struct DownloadFlags {
     #[command(flatten)]
-    which: Which,
+    target: Target,
     #[command(flatten)]
     selection: SelectionFlags,
     /// New file that ends in .xlsx, .csv or .jsonl [default: named after the original; xlsx for a table]
@@ -80,9 +80,9 @@ pub(crate) struct DownloadFlags {
     partial: bool,
 }
 
-pub(super) async fn list(session: &Session, ListFlags { which, page }: ListFlags) -> Result<(), Failure> {
-    let listing = Listing { queue: which.queue, page: Text(page.unwrap_or_default()) };
-    let found = session.run(batches::LIST, which.site.as_deref(), listing).await?;
+pub(super) async fn list(session: &Session, ListFlags { target, page }: ListFlags) -> Result<(), Failure> {
+    let listing = Listing { queue: target.which.queue, page: Text(page.unwrap_or_default()) };
+    let found = session.run(batches::LIST, target.site.as_deref(), listing).await?;
     let cells = |batch: &Batch| {
         vec![batch.batch_id.clone(), batch.file.clone(), render::minute(batch.created_at.as_deref()), batch.summary()]
     };
@@ -95,10 +95,10 @@ pub(super) async fn list(session: &Session, ListFlags { which, page }: ListFlags
 }
 
 pub(super) async fn rows(session: &Session, flags: RowsFlags) -> Result<(), Failure> {
-    let ListFlags { which, page } = flags.list;
-    let selection = flags.selection.of_queue(which.queue);
+    let ListFlags { target, page } = flags.list;
+    let selection = flags.selection.of_queue(target.which.queue);
     let wanted = Rows { selection, limit: Some(flags.limit), page: Text(page.unwrap_or_default()) };
-    let found = session.run(batches::ROWS, which.site.as_deref(), wanted).await?;
+    let found = session.run(batches::ROWS, target.site.as_deref(), wanted).await?;
     let cells = |row: &BatchRow| {
         let output = (!row.output.is_null()).then(|| row.output.to_string());
         vec![
@@ -121,11 +121,11 @@ pub(super) async fn rows(session: &Session, flags: RowsFlags) -> Result<(), Fail
 }
 
 pub(super) async fn download(session: &Session, flags: DownloadFlags) -> Result<(), Failure> {
-    let DownloadFlags { which, selection, file, partial } = flags;
+    let DownloadFlags { target, selection, file, partial } = flags;
     let format_of = |file: &Path| FileFormat::named(&file.extension().unwrap_or_default().to_string_lossy());
     let format = file.as_deref().map(format_of).transpose()?;
-    let wanted = Download { selection: selection.of_queue(which.queue), format, partial };
-    let found = session.run(batches::DOWNLOAD, which.site.as_deref(), wanted).await?;
+    let wanted = Download { selection: selection.of_queue(target.which.queue), format, partial };
+    let found = session.run(batches::DOWNLOAD, target.site.as_deref(), wanted).await?;
 
     // An existing file may have the user's corrections.
     let path = file.unwrap_or_else(|| found.name.into());

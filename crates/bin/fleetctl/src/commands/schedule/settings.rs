@@ -6,7 +6,7 @@ use clap::Args;
 use fleet_core::{Error, Timestamp};
 use fleet_operations::input::Moment;
 use fleet_operations::schedules::Settings;
-use fleet_operations::views::schedule::Plan;
+use fleet_operations::schedules::views::Plan;
 use serde_json::Value;
 
 use crate::error::invalid;

@@ -57,7 +57,7 @@ impl Surroundings for Here {
         Some(value)
     }
 
-    fn file(&mut self, path: &str) -> Result<Option<String>, String> {
+    fn file(&mut self, path: &str) -> std::io::Result<Option<String>> {
         let place = Path::new(".").join(&self.folder).join(path.trim_end_matches('/'));
         let text = match path.ends_with('/') {
             true if place.is_file() => return Ok(None),
@@ -67,7 +67,9 @@ impl Surroundings for Here {
             false if !place.exists() || path == fleet_compose::VARIABLES_FILE && place.is_dir() => return Ok(None),
             false => read(&place.to_string_lossy()).map_err(|error| fleet_core::error::chain(&error)),
         };
-        let text = text.inspect_err(|problem| _ = self.problem.get_or_insert(problem.clone()))?;
+        let text = text
+            .inspect_err(|problem| _ = self.problem.get_or_insert(problem.clone()))
+            .map_err(std::io::Error::other)?;
         self.files.insert(path.to_owned(), text.clone());
         Ok(Some(text))
     }

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::services::views::{Deployment, Replica, Service, Services};
 use fleet_operations::services::{self, Listing, Reading, Watching, Which};
-use fleet_operations::views::service::{Deployment, Replica};
-use fleet_operations::views::{Service, Services, size};
+use fleet_protocol::text::size;
 
 use super::{At, waiting};
 use crate::error::Failure;

@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::services::states::{PlanStatus, ServiceChange, ServiceStatus};
+use fleet_operations::services::views::{ReplicaFailure, Service, ServiceOutcome, ServicePlan, ServicePlans};
 use fleet_operations::services::{self, Watching, Which};
-use fleet_operations::views::service::{ReplicaFailure, ServiceOutcome};
-use fleet_operations::views::states::{PlanStatus, ServiceChange, ServiceStatus};
-use fleet_operations::views::{Service, ServicePlan, ServicePlans};
 use futures_util::future::try_join_all;
 use serde::Serialize;
 use tokio::time::Instant;
@@ -16,7 +15,7 @@ use crate::error::{Failure, report};
 use crate::render::{self, Format};
 
 /// How long the site may be without a leader.
-const LEADER_PATIENCE: Duration = Duration::from_secs(60);
+const LEADER_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// A plan with its result.
 #[derive(Serialize)]
@@ -86,7 +85,7 @@ async fn follow_one(at: At<'_>, plan: ServicePlan) -> Result<Outcome, Error> {
                 render::say(&format!("{} is removed.", plan.service));
                 return Ok(Outcome { plan, status: PlanStatus::Completed, version: None, failure: None });
             }
-            Err(error) if error.kind.is_retryable() && heard_at.elapsed() < LEADER_PATIENCE => {
+            Err(error) if error.kind.is_retryable() && heard_at.elapsed() < LEADER_WAIT_MAX => {
                 tokio::time::sleep(Duration::from_millis(200)).await;
                 continue;
             }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use fleet_core::time::age;
 use fleet_operations::maintenance::timing::Patience;
-use fleet_operations::views::maintenance::{SiteTiming, WrongClock};
+use fleet_operations::maintenance::views::{SiteTiming, WrongClock};
 use fleet_operations::{Nothing, maintenance};
 
 use crate::commands::confirm_or_refuse;

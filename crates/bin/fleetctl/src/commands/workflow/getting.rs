@@ -1,7 +1,7 @@
 //! `workflow get`: prints the file of a deployed workflow, or one of the source files in it.
 
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::Workflow;
+use fleet_operations::workflows::views::Workflow;
 use fleet_workflow::explain::Code;
 use serde_json::{Value, json};
 

@@ -2,8 +2,8 @@
 //! another version or name. Pure.
 
 use fleet_core::{Digest, Error, ErrorKind};
-use fleet_operations::views::Workflow;
 use fleet_operations::workflows::next_version;
+use fleet_operations::workflows::views::Workflow;
 use fleet_workflow::source::portable;
 use serde_json::Value;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use fleet_effects::BrowserDefaults;
-use fleet_grpc_server::Preferences;
+use fleet_submission::Preferences;
 
 use super::Section;
 use super::backup::read_zone;

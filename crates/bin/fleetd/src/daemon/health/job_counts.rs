@@ -3,9 +3,9 @@
 //! The sum over all nodes is therefore correct.
 
 use fleet_core::NodeId;
-use fleet_replication::fsm::Event;
+use fleet_model::fsm::Event;
+use fleet_model::jobs::record::JobState;
 use fleet_site_access::Site;
-use fleet_store::record::JobState;
 use metrics::counter;
 use tokio::sync::broadcast::error::RecvError;
 
@@ -46,7 +46,7 @@ fn counted(event: &Event, own: NodeId, leads: bool, has_copy: impl Fn(NodeId) ->
 #[cfg(test)]
 mod tests {
     use fleet_core::{Fence, JobId, SessionId, Timestamp};
-    use fleet_store::record::Assignment;
+    use fleet_model::jobs::record::Assignment;
 
     use super::*;
 

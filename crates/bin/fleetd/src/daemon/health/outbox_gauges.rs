@@ -1,9 +1,9 @@
 //! The gauges of data waiting for other sites, read from the state on each scrape.
 
 use fleet_core::{GroupId, SiteName, Timestamp};
-use fleet_store::record::{Content, Peer};
-use fleet_store::state::{jobs, moves, sites};
-use fleet_store::{Error, StateRead};
+use fleet_model::moves::record::Peer;
+use fleet_model::{jobs, moves, sites};
+use fleet_store::{Content, Error, StateRead};
 use metrics::{describe_gauge, gauge};
 
 /// Most rows counted per kind and site: a scrape must stay cheap while a site is disconnected for days.
@@ -76,9 +76,12 @@ pub(crate) fn set(all: Vec<(SiteName, Waiting)>, now: Timestamp) {
 #[cfg(test)]
 mod tests {
     use fleet_core::JobId;
+    use fleet_model::jobs::tables::JOB_INPUTS;
+    use fleet_model::moves::record::{Move, Outgoing, PeerSite, Serial};
+    use fleet_model::moves::tables::{MOVES, OUTBOX, PEERS, REPORTS};
+    use fleet_model::sites::record::{RemovedSite, Sweep};
+    use fleet_model::sites::tables::REMOVED_SITES;
     use fleet_store::Store;
-    use fleet_store::record::{Move, Outgoing, PeerSite, RemovedSite, Serial, Sweep};
-    use fleet_store::state::tables::{JOB_INPUTS, MOVES, OUTBOX, PEERS, REMOVED_SITES, REPORTS};
 
     use super::*;
 

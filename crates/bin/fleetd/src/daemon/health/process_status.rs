@@ -8,7 +8,7 @@ use axum::http::Uri;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Router};
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
-use fleet_grpc_server::Events;
+use fleet_events::Events;
 use fleet_http_server::events::Publisher;
 use fleet_http_server::hooks::{HookBody, HookCall, HookRefusal, HookResponse};
 use fleet_http_server::{Client, EventDoor, FactsSource, HealthFacts, HookDoor, forms, problem};

@@ -20,7 +20,7 @@ const ASK_EVERY: Duration = Duration::from_secs(5);
 /// The pause after a request, for each node of the site. So the leader of any site gets at most ten per second.
 const PAUSE_PER_NODE: Duration = Duration::from_millis(100);
 /// The deadline for the leader's response.
-const PATIENCE: Duration = Duration::from_secs(4);
+const LEADER_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The source of the warning. A cheap handle.
 #[derive(Clone)]
@@ -67,7 +67,7 @@ impl RemovalWarning {
 }
 
 async fn warning_of(site: &Site, leader: NodeId) -> Result<Option<Check>, Error> {
-    let status = nodes::ask(site, leader, PATIENCE, FleetClient::get_status, v1::GetStatusRequest {}).await?;
+    let status = nodes::ask(site, leader, LEADER_TIMEOUT, FleetClient::get_status, v1::GetStatusRequest {}).await?;
     let is_refused = status.checks.iter().any(|check| check.name == NAME);
     let detail = "another site refuses the leader: it or this site seems to be removed, and no jobs can leave";
     Ok(is_refused.then(|| Check::warn(NAME, detail, NEXT_STEP)))

@@ -6,11 +6,14 @@
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind};
+use fleet_model::command::{Action, COMMAND_VERSION};
+use fleet_model::members::command::{NodeAdmission, TokenGrant};
+use fleet_model::members::record::{Keyring, NodeCertificate, NodeProfile};
+use fleet_model::site::record::Founding;
+use fleet_model::sites::record::FoundingToken;
+use fleet_model::{jobs, members};
 use fleet_protocol::identity::CertificateFacts;
-use fleet_replication::command::{Action, COMMAND_VERSION, NodeAdmission, TokenGrant};
 use fleet_site_access::{Site, read_failed};
-use fleet_store::record::{Founding, FoundingToken, Keyring, NodeCertificate, NodeProfile};
-use fleet_store::state::{jobs, members};
 use fleet_trust::identity::Identity;
 
 use super::founding_data::Foundation;

@@ -5,8 +5,8 @@
 //! registry is called, so that a retry sends the same request.
 
 use fleet_core::{Error, ErrorKind, GroupId, SiteName};
-use fleet_replication::command::SiteNote;
-use fleet_store::record::FoundingToken;
+use fleet_model::sites::command::SiteNote;
+use fleet_model::sites::record::FoundingToken;
 use fleet_trust::authority::Authority;
 use fleet_trust::identity::{DataDir, write_secret};
 use fleet_trust::site_key::SiteKey;
@@ -176,7 +176,9 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     use fleet_core::{Digest, FleetId, NodeId, Timestamp};
-    use fleet_store::record::{Payload, SiteRecord, TokenId};
+    use fleet_model::members::record::TokenId;
+    use fleet_model::sites::record::SiteRecord;
+    use fleet_store::Payload;
     use fleet_trust::authority::SigningRequest;
 
     use super::*;

@@ -7,9 +7,11 @@ use std::pin::pin;
 use std::time::Duration;
 
 use fleet_core::{Clock, Digest, Error, ErrorKind, FleetId, GroupId, NodeId, SiteName, SystemClock, Timestamp, limits};
+use fleet_model::command::COMMAND_VERSION;
+use fleet_model::members::record::TokenId;
+use fleet_model::sites::command::SiteNote;
+use fleet_model::sites::record::{FoundingToken, SiteRecord};
 use fleet_protocol::pb::v1;
-use fleet_replication::command::{COMMAND_VERSION, SiteNote};
-use fleet_store::record::{FoundingToken, SiteRecord, TokenId};
 use fleet_trust::authority::SigningRequest;
 use fleet_trust::identity::{DataDir, FORMAT_VERSION, Identity, StoredGossipKey};
 use fleet_trust::joining::{Entitlement, accept, accept_authority, join};

@@ -5,7 +5,8 @@
 
 use std::time::Duration;
 
-use fleet_store::record::{GossipKey, Keyring, Payload};
+use fleet_model::members::record::{GossipKey, Keyring};
+use fleet_store::Payload;
 
 /// Time for a step to reach all reachable nodes. A node that misses it fetches the keyring when it receives packets
 /// that it cannot open, or, because it may receive none, when it has no leader.
@@ -98,9 +99,9 @@ mod tests {
 
     #[test]
     fn key_numbers_wrap_and_keys_stay_few() {
-        let around = run(ring(1, &[255]), true);
-        assert_eq!(around, ring(2, &[255, 0]));
-        assert_eq!(run(around, false), ring(3, &[0, 255]));
+        let inputs = run(ring(1, &[255]), true);
+        assert_eq!(inputs, ring(2, &[255, 0]));
+        assert_eq!(run(inputs, false), ring(3, &[0, 255]));
         let full = ring(9, &[1, 2, 3, 4, 5, 6, 7, 8]);
         assert_eq!(decide(&full, true, STEP_WAIT), Some(Step::Promote), "room is made first");
     }

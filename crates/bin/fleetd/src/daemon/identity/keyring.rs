@@ -11,15 +11,16 @@ use std::time::Duration;
 
 use fleet_core::{BootInstant, Clock, Error, ErrorKind, NodeId, SystemClock};
 use fleet_membership::{GossipKey, KEY_BYTES, KEYS_MAX, Membership};
+use fleet_model::command::Action;
+use fleet_model::members;
+use fleet_model::members::command::TrustEntry;
+use fleet_model::members::record::{Keyring, NodeStanding, TrustKind};
 use fleet_protocol::pb::peer::peer_client::PeerClient;
 use fleet_protocol::pb::peer::{GetKeyringRequest, GetKeyringResponse};
 use fleet_protocol::status::error_of;
 use fleet_replication::Status;
-use fleet_replication::command::{Action, TrustEntry};
 use fleet_site_access::{Purpose, Site, next_beat, read_failed};
-use fleet_store::StateReader;
-use fleet_store::record::{Keyring, NodeStanding, Payload, TrustKind};
-use fleet_store::state::members;
+use fleet_store::{Payload, StateReader};
 use fleet_trust::identity::{Identity, StoredGossipKey};
 use tokio::sync::watch;
 
@@ -169,7 +170,7 @@ fn newer(answer: GetKeyringResponse, own: u64) -> Result<Keyring, Error> {
             return Err(malformed());
         }
         let key_id = u8::try_from(key.key_id).map_err(|_| malformed())?;
-        Ok(fleet_store::record::GossipKey { key_id, key: Payload::from(key.key) })
+        Ok(fleet_model::members::record::GossipKey { key_id, key: Payload::from(key.key) })
     });
     Ok(Keyring { generation: answer.generation, keys: keys.collect::<Result<_, Error>>()? })
 }

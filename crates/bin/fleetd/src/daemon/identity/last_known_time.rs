@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use fleet_core::time::EARLIEST_POSSIBLE;
 use fleet_core::{Clock, Error, SystemClock, Timestamp};
+use fleet_model::jobs;
+use fleet_model::members::record::{NodeRecord, NodeStanding};
 use fleet_protocol::ValidityClock;
 use fleet_site_access::{Site, read_failed};
-use fleet_store::record::{NodeRecord, NodeStanding};
-use fleet_store::state::jobs;
 use fleet_store::{StateReader, Store};
 use fleet_trust::authority::NODE_LIFETIME;
 use fleet_trust::renewal::RENEWAL_AGE;
@@ -101,7 +101,7 @@ fn decode(row: &[u8]) -> Option<Timestamp> {
 #[cfg(test)]
 mod tests {
     use fleet_core::NodeId;
-    use fleet_store::record::NodeCertificate;
+    use fleet_model::members::record::NodeCertificate;
 
     use super::*;
     use crate::daemon::identity::trust_tests::profile;

@@ -10,20 +10,20 @@ mod voter;
 use std::path::{Path, PathBuf};
 
 use fleet_core::{Error, ErrorKind, SiteName};
+use fleet_model::members;
 use fleet_site_access::keeper::TrustKeeper;
 use fleet_site_access::read_failed;
 use fleet_store::Store;
-use fleet_store::state::members;
 use fleet_trust::identity::{DataDir, FILE_NAME, Identity};
 use fleet_trust::node_key::{NodeKey, load_or_generate_sealing_key};
 use serde::{Deserialize, Serialize};
+use voter::Voter;
 
 use super::last_known_time;
 use crate::config::Settings;
 use crate::daemon::start::parts::open_store;
 use crate::platform;
 use crate::terminal::say;
-use voter::Voter;
 
 /// A command of the owner.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, NodeId};
 use fleet_membership::View;
-use fleet_store::record::NodeRecord;
+use fleet_model::members::record::NodeRecord;
 
 /// Timeout of a call to one node.
 pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);

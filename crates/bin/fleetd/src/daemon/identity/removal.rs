@@ -7,11 +7,11 @@
 use std::time::Duration;
 
 use fleet_core::{BootInstant, Clock, Error, ErrorKind, NodeId, SystemClock};
+use fleet_model::members::record::{NodeRecord, NodeStanding};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::tls::is_revoked_here;
 use fleet_site_access::{Site, next_beat, nodes};
-use fleet_store::record::{NodeRecord, NodeStanding};
 
 use super::peer_calls::ANSWER_TIMEOUT;
 use crate::daemon::health::leader_silence::{Silence, has_leader};

@@ -9,13 +9,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use fleet_core::{Clock, Digest, Error, ErrorKind, NodeId, SystemClock, Timestamp};
-use fleet_grpc_server::renew_certificate;
+use fleet_members::renew_certificate;
+use fleet_model::command::Action;
 use fleet_protocol::pb::peer::RenewCertificateRequest;
 use fleet_protocol::status::error_of;
-use fleet_replication::command::Action;
 use fleet_site_access::keeper::{TrustKeeper, site_certificate};
 use fleet_site_access::{Purpose, Site, next_beat, put_to_use};
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 use fleet_trust::node_key::NodeKey;
 use fleet_trust::renewal::{Attempts, CertificateUse, RETRY_MIN, REVIVAL_ADVICE, permitted_use};
 use rustls_pki_types::CertificateDer;

@@ -8,17 +8,19 @@ use fleet_core::site_clock::SiteClock;
 use fleet_core::timing::Timing;
 use fleet_core::{Clock, Digest, ErrorKind, FleetId, GroupId, NodeId, SiteName, SystemClock, Timestamp};
 use fleet_fixtures::identity;
-use fleet_grpc_server::{live_tokens, renew_certificate};
+use fleet_members::{live_tokens, renew_certificate};
 use fleet_membership::{Membership, MembershipConfig, Metadata, NoPersistence, Profile};
+use fleet_model::command::Action;
+use fleet_model::members;
+use fleet_model::members::command::{NodeAdmission, TokenGrant};
+use fleet_model::members::record::{GossipKey, Keyring, NodeProfile, TokenId};
+use fleet_model::site::record::Founding;
 use fleet_protocol::revocation::Revocation;
 use fleet_protocol::{PeerDialer, Revocations, Subject, ValidityClock};
-use fleet_replication::command::{Action, NodeAdmission, TokenGrant};
 use fleet_replication::{Group, GroupConfig, TimeConfig};
 use fleet_site_access::keeper::{TrustKeeper, dropped_row, sealed_for, sealed_row, sealing_key_row, sealing_keys};
 use fleet_site_access::{NetworkPort, Peers, Site, custody, revoked};
-use fleet_store::Store;
-use fleet_store::record::{Founding, GossipKey, Keyring, NodeProfile, Payload, TokenId};
-use fleet_store::state::members;
+use fleet_store::{Payload, Store};
 use fleet_trust::authority::{Authority, SigningRequest};
 use fleet_trust::identity::{Identity, StoredGossipKey};
 use fleet_trust::node_key::NodeKey;
@@ -67,7 +69,7 @@ impl Alone {
             clock: SiteClock::on(Arc::new(SystemClock)),
             time: TimeConfig::default(),
             network: Arc::new(NetworkPort::new(peers.clone())),
-            apply_commands: fleet_replication::fsm::apply,
+            apply_commands: fleet_model::fsm::apply,
         };
         let group = Group::open(config).await.unwrap();
         group.found().await.unwrap();

@@ -89,7 +89,7 @@ async fn record(credential: Credential, leader: String, serial: &str) -> Result<
     let options = ClientOptions { endpoints: vec![leader], credential: Some(credential), ..ClientOptions::default() };
     let listed = match FleetConnection::new(options)?.call(FleetClient::list_keys, v1::ListKeysRequest {}).await {
         // Somebody has revoked it by its id already.
-        Err(error) if error.message.ends_with("was revoked") => return Ok(()),
+        Err(error) if error.is_revoked => return Ok(()),
         listed => listed?,
     };
 

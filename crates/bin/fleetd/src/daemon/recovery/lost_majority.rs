@@ -5,11 +5,13 @@
 //! releases it.
 
 use fleet_core::{Clock, Error, ErrorKind, GroupId, NodeId, SystemClock, Timestamp};
-use fleet_grpc_server::recovery::{ASKED, DONE, MARK};
+use fleet_members::recovery::{ASKED, DONE, MARK};
+use fleet_model::members::record::NodeStanding;
+use fleet_model::members::tables::KEYRING;
+use fleet_model::site::record::Hold;
+use fleet_model::site::tables::SITE;
+use fleet_model::{jobs, members};
 use fleet_replication::recover;
-use fleet_store::record::{Hold, NodeStanding};
-use fleet_store::state::tables::{KEYRING, SITE};
-use fleet_store::state::{jobs, members};
 use fleet_store::{StateTransaction, Store};
 use fleet_trust::identity::DataDir;
 
@@ -63,10 +65,12 @@ fn outdate_keyrings(state: &mut StateTransaction<'_>) -> Result<(), fleet_store:
 
 #[cfg(test)]
 mod tests {
-    use fleet_grpc_server::recovery::ask;
-    use fleet_replication::fsm::{self, EntryPosition};
-    use fleet_store::record::{GossipKey, Keyring, NodeRecord, Payload};
-    use fleet_store::state::tables::NODES;
+    use fleet_members::recovery::ask;
+    use fleet_model::fsm;
+    use fleet_model::fsm::EntryPosition;
+    use fleet_model::members::record::{GossipKey, Keyring, NodeRecord};
+    use fleet_model::members::tables::NODES;
+    use fleet_store::Payload;
 
     use super::*;
     use crate::daemon::identity::trust_tests::profile;

@@ -9,14 +9,14 @@ use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use fleet_core::{Error, ErrorKind, GroupId, JobId};
-use fleet_grpc_server::recovery;
+use fleet_members::recovery;
+use fleet_model::command::{Action, Command};
+use fleet_model::jobs;
+use fleet_model::jobs::listing::{Filter, Listed, list};
+use fleet_model::jobs::record::{Ending, Job, JobSpec};
 use fleet_os::private;
-use fleet_replication::command::{Action, Command};
 use fleet_replication::{rejoin, unapplied};
-use fleet_store::record::{Content, Ending, Job, JobSpec};
-use fleet_store::state::jobs;
-use fleet_store::state::listing::{Filter, Listed, list};
-use fleet_store::{StateReader, Store};
+use fleet_store::{Content, StateReader, Store};
 use serde_json::{Value, json};
 
 /// Key of the store's row with the epoch to rejoin at the next start.
@@ -154,10 +154,12 @@ fn shown(content: &Content) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use fleet_core::{Digest, SiteName, Timestamp};
-    use fleet_replication::command::Submission;
-    use fleet_replication::fsm::{self, EntryPosition};
-    use fleet_store::record::{CommandId, Founding, WorkflowName};
+    use fleet_core::{Digest, SiteName, Timestamp, WorkflowName};
+    use fleet_model::fsm;
+    use fleet_model::fsm::EntryPosition;
+    use fleet_model::jobs::command::Submission;
+    use fleet_model::jobs::record::CommandId;
+    use fleet_model::site::record::Founding;
 
     use super::*;
     use crate::daemon::identity::trust_tests::admission;
@@ -178,7 +180,7 @@ mod tests {
             lost_max: 5,
             finish_within_ms: None,
             retry_of: None,
-            principal: fleet_store::record::Authorship::not_admitted(),
+            principal: fleet_model::jobs::record::Authorship::not_admitted(),
         };
         let definition = Some(Content::inline(DEFINITION));
         let input = Content::inline(r#"{"shelf":7}"#);

@@ -11,15 +11,18 @@ use fleet_core::{BootInstant, Clock, GroupId, NodeId, SiteName, SystemClock};
 use fleet_membership::{
     Member, Membership, PacketRoute, View, WAN_NODES_MAX, WanPacket, WanTransport, site_hash, wan_nodes,
 };
+use fleet_model::members::record::{NodeRecord, NodeStanding};
+use fleet_model::sites::SITES_MAX;
+use fleet_model::sites::record::SiteRecord;
 use fleet_node::decisions::site_rules::SiteSet;
 use fleet_node::ports::{KnownSites, RobotOffer, SiteObstacle, Sites};
 use fleet_node::site_link::{GossipPacket, Hello, LINK_VERSION, SiteReport, WanNode, is_large};
 use fleet_site_access::{Peers, Roster, Site};
 use fleet_sites::{Home, LinkSettings, SiteContact, SiteLinks};
-use fleet_store::record::{NodeRecord, NodeStanding, Payload, SiteRecord};
-use fleet_store::state::sites::SITES_MAX;
+use fleet_store::Payload;
 use fleet_trust::identity::Identity;
-use futures_util::stream::{self, BoxStream, StreamExt};
+use futures_util::stream;
+use futures_util::stream::{BoxStream, StreamExt};
 use tokio_stream::wrappers::WatchStream;
 
 use crate::config::Settings;

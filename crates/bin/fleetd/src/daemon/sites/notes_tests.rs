@@ -4,11 +4,15 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fleet_core::{Digest, Error, GroupId, NodeId, SiteName, Timestamp};
+use fleet_model::command::Action;
+use fleet_model::members::command::{TokenGrant, TrustEntry};
+use fleet_model::members::record::{TokenId, TrustKind};
+use fleet_model::sites::command::{SiteFounding, SiteNote};
+use fleet_model::sites::record::SiteRecord;
+use fleet_model::sites::{SITE_AUTHORITY, sites};
 use fleet_node::ports::{KnownSite, KnownSites, SiteServer, SiteTopic, Sites};
-use fleet_replication::command::{Action, SiteFounding, SiteNote, TokenGrant, TrustEntry};
 use fleet_sites::notes::{Notes, own_record};
-use fleet_store::record::{Payload, SiteRecord, TokenId, TrustKind};
-use fleet_store::state::sites::{SITE_AUTHORITY, sites};
+use fleet_store::Payload;
 use futures_util::future::BoxFuture;
 use tokio::sync::watch;
 

@@ -8,13 +8,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, SiteName};
+use fleet_model::command::{Action, Outcome};
+use fleet_model::moves::record::PeerSite;
+use fleet_model::sites;
+use fleet_model::sites::record::Sweep;
 use fleet_protocol::SiteFacts;
-use fleet_replication::command::{Action, Outcome};
 use fleet_site_access::keeper::site_certificate;
 use fleet_site_access::{Roster, Site, next_beat, read_failed};
-use fleet_store::StateReader;
-use fleet_store::record::{CatalogKey, Payload, PeerSite, Sweep};
-use fleet_store::state::sites;
+use fleet_store::{CatalogKey, Payload, StateReader};
 use rustls_pki_types::CertificateDer;
 
 use crate::daemon::start::parts::Parts;

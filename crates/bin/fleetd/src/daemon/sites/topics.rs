@@ -7,12 +7,13 @@ use fleet_node::ports::{SiteServer, SiteTopic, Sites};
 use fleet_sites::authorities;
 use fleet_sites::authorities::Authorities;
 use fleet_sites::notes::Notes;
-use fleet_store::record::Payload;
+use fleet_store::Payload;
 use futures_util::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
-use super::unknown_groups::{self, Strangers};
+use super::unknown_groups;
+use super::unknown_groups::Strangers;
 use crate::daemon::start::parts::Parts;
 
 /// Starts the services and clients for other sites. The caller that stops the node ends the tasks.

@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use fleet_core::encoding::Format;
 use fleet_core::{Error, ErrorKind, GroupId, SiteName};
+use fleet_model::moves::record::PeerSite;
+use fleet_model::{moves, sites};
 use fleet_node::ports::{SiteServer, SiteTopic, Sites};
 use fleet_site_access::{Site, read_failed};
-use fleet_store::StateReader;
-use fleet_store::record::{Payload, PeerSite};
-use fleet_store::state::{moves, sites};
+use fleet_store::{Payload, StateReader};
 use futures_util::future::{BoxFuture, ready};
 
 use super::removed_sites::expel;

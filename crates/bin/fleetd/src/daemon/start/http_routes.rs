@@ -3,31 +3,47 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use axum::Router;
 use axum::extract::Request;
-use axum::middleware::{self, Next};
+use axum::middleware::Next;
+use axum::{Router, middleware};
 use fleet_core::{Error, ErrorKind};
-use fleet_grpc_server::ServiceRoutes;
 use fleet_http_server::EventDoor;
 use fleet_http_server::events::Publisher;
+use fleet_http_server::feed::Feed;
 use fleet_http_server::rate::Rates;
+use fleet_operations::Caller;
 use fleet_protocol::methods::Method;
-use fleet_trust::audit::{self, AuditLog};
+use fleet_triggers::Webhooks;
+use fleet_triggers::forms::Forms;
+use fleet_trust::audit;
+use fleet_trust::audit::AuditLog;
 use fleet_trust::caller::{Origin, PeerIdentity};
 
 /// Requests per minute and address from callers without a credential. They can only sign in and use public forms.
 const STRANGERS_PER_MINUTE: u32 = 100;
 
+/// What the routes pass their requests to.
+pub(super) struct HttpHandlers {
+    /// Makes the calls of the sender of a request.
+    pub(super) caller: Caller,
+    /// The changes of the site, for live clients.
+    pub(super) feed: Feed,
+    pub(super) webhooks: Arc<Webhooks>,
+    pub(super) forms: Arc<Forms>,
+    /// Receives notes about changes by clients.
+    pub(super) audit: Arc<dyn AuditLog>,
+}
+
 /// The HTTP API with the `pages` of the web UI. Requests must have the identity of their sender as an extension.
-pub(super) fn api(services: &ServiceRoutes, pages: Router, per_minute: Arc<dyn Fn() -> u32 + Send + Sync>) -> Router {
-    let forms = Arc::clone(&services.forms);
-    let pages = pages.merge(counted(fleet_ui::form_routes(forms), Method::FleetFireTrigger, &services.audit));
-    limited(fleet_rest::routes(Arc::clone(&services.caller), services.feed.clone(), pages), per_minute)
+pub(super) fn api(handlers: &HttpHandlers, pages: Router, per_minute: Arc<dyn Fn() -> u32 + Send + Sync>) -> Router {
+    let forms = Arc::clone(&handlers.forms);
+    let pages = pages.merge(counted(fleet_ui::form_routes(forms), Method::FleetFireTrigger, &handlers.audit));
+    limited(fleet_rest::routes(Arc::clone(&handlers.caller), handlers.feed.clone(), pages), per_minute)
 }
 
 /// All routes for operators' programs. To add one that is no part of the `api`, add its router to this list.
-pub(super) fn all(services: &ServiceRoutes, api: Router, events: Arc<dyn EventDoor>) -> Router {
-    let (hooks, audit) = (Arc::clone(&services.webhooks), &services.audit);
+pub(super) fn all(handlers: &HttpHandlers, api: Router, events: Arc<dyn EventDoor>) -> Router {
+    let (hooks, audit) = (Arc::clone(&handlers.webhooks), &handlers.audit);
     let events = counted(named(fleet_http_server::events::routes(events)), Method::FleetPublishEvent, audit);
     let hooks = counted(fleet_http_server::hooks::routes(hooks), Method::FleetFireTrigger, audit);
     fleet_http_server::service([api, events, hooks])

@@ -12,12 +12,12 @@ use std::time::Duration;
 
 use fleet_core::floors::{FLOOR, FLOOR_RELEASE};
 use fleet_core::{Error, NodeId};
+use fleet_model::members;
+use fleet_model::members::record::NodeStanding;
 use fleet_protocol::pb::v1;
 use fleet_replication::Inquirer;
 use fleet_site_access::{NetworkPort, Peers, gate, read_failed};
 use fleet_store::Store;
-use fleet_store::record::NodeStanding;
-use fleet_store::state::members;
 use fleet_trust::identity::Identity;
 use futures_util::future::join_all;
 use tokio::sync::watch;

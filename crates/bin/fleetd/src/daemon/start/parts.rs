@@ -5,23 +5,29 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::Request;
-use axum::middleware::{self, Next};
+use axum::middleware;
+use axum::middleware::Next;
 use axum::response::Response;
-use fleet_accounts::{Provider, SiteUsers};
+use fleet_accounts::{Auditor, SiteUsers};
 use fleet_core::limits::JOB_LOGS_BYTES_MAX;
 use fleet_core::timing::Timing;
-use fleet_core::{Digest, Error, ErrorKind, site_clock};
-use fleet_effects::{BaseEnvironment, Capacity, Effects, Functions, JsonClient, Options, Proxies};
-use fleet_grpc_server::{Events, FleetServiceParts, ServiceParts, ServiceRoutes, VoterReplicas};
+use fleet_core::{Error, ErrorKind, site_clock};
+use fleet_effects::{BaseEnvironment, Capacity, Effects, Functions, Options, Proxies};
+use fleet_events::Events;
+use fleet_gateway::remote_site::OtherSites;
+use fleet_gateway::{Access, Gateway};
 use fleet_http_server::ServerFiles;
 use fleet_job_runtime::job_files::{FileKeeper, FileLimits};
 use fleet_job_runtime::{EffectsPort, InterpreterPort, JobFiles, JobFolders, JobLogs, Workflows};
+use fleet_jobs::{ReplicatedUploads, VoterReplicas};
 use fleet_listener::{Bounds, ListenerOptions, Services};
 use fleet_membership::{Membership, MembershipConfig, Metadata, Profile};
+use fleet_model::members;
+use fleet_model::members::record::Keyring;
 use fleet_node::actor_mesh::Links;
 use fleet_node::catalog::{Catalog, SiteCatalogSync};
 use fleet_node::decisions::site_rules::{SiteRules, SiteSet};
-use fleet_node::ports::Sites;
+use fleet_node::ports::{SiteTopic, Sites};
 use fleet_node::robot_stream::RobotReport;
 use fleet_node::{Node, NodeConfig, NodePorts, SiteGroup};
 use fleet_os::private;
@@ -33,24 +39,25 @@ use fleet_site_access::keeper::TrustKeeper;
 use fleet_site_access::{LinkPort, NetworkPort, Peers, Site, StoreMemory, read_failed, revoked};
 use fleet_sites::{Home, SiteLinks};
 use fleet_store::Store;
-use fleet_store::record::Keyring;
-use fleet_store::state::members;
+use fleet_triggers::forms::Forms;
+use fleet_triggers::watchers::WatchingNode;
+use fleet_triggers::{Hooks, Webhooks};
 use fleet_trust::api_key::KeyVerifier;
+use fleet_trust::audit::AuditLog;
 use fleet_trust::caller::{Origin, PeerIdentity, Policy};
 use fleet_trust::identity::{DataDir, Identity};
 use fleet_trust::verification::FleetTrust;
-use fleet_watchers::WatchingNode;
 use fleet_workflow::cloud_event::CloudEvent;
 use futures_util::FutureExt;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
-use tonic::service::Routes;
 
 use crate::config::Settings;
-use crate::daemon::Around;
+use crate::daemon::RunInputs;
 use crate::daemon::health::process_status::{HttpRoutes, ProcessStatus};
 use crate::daemon::identity::enrollment::Enrolled;
+use crate::daemon::start::http_routes::HttpHandlers;
 use crate::daemon::start::wal_loss::WalLoss;
 use crate::daemon::tasks::seeds;
 
@@ -117,60 +124,50 @@ pub(crate) struct Tls {
 
 impl Parts {
     /// The services on 7000/tcp, and the routes of the HTTP port. Callers on this machine need an API key too, unless this is a
-    /// development fleet. The task that serves built-in functions is added to `tasks`.
+    /// development fleet. The tasks of the features become `tasks`.
     pub(crate) fn services(
         &self,
-        around: &Around,
-        further: Routes,
+        inputs: &RunInputs,
         tasks: &mut JoinSet<()>,
     ) -> Result<(Services, HttpRoutes), Error> {
-        let (settings, current) = (&around.settings, around.process.settings.subscribe());
+        let settings = &inputs.settings;
         let keys = self.keys();
-        let services = ServiceParts {
-            fleet: FleetServiceParts {
-                site: self.site.clone(),
-                node: self.node.clone(),
-                identity: self.identity.clone(),
-                membership: self.membership.clone(),
-                root: Digest::of(&self.tls.trust.root),
-                interpreter: self.interpreter.clone(),
-                logs: self.logs.clone(),
-                files: self.files.clone(),
-                links: self.links.clone(),
-                reserve_bytes: self.reserve_bytes,
-                health: Arc::new(self.standing.clone()),
-                other_sites: self.sites.clone(),
-                catalogs: self.catalogs.clone(),
-                workflows: self.workflows.clone(),
-                restart: self.restart.clone(),
-                provider: provider(settings)?,
-                public_url: settings.public_url.clone(),
-                preferences: settings.preferences.clone(),
-                doctor: crate::daemon::operations::diagnostics::doctor(around, self),
-            },
-            trust: self.trust.clone(),
-            home: Arc::clone(&self.home),
-            catalog: self.catalog.clone(),
-            gossip_keys: self.gossip_keys.subscribe(),
-            keys: keys.clone(),
-            trusts_sites: settings.trusts_sites,
-            site_rules: self.site_rules.clone(),
-            further,
-            ui_address: crate::daemon::operations::alerts::with_link(settings).link,
-        };
         let documents = crate::daemon::tasks::documents::of_node(settings)?;
-        let services = services.routes()?;
-        let pages = fleet_ui::routes(Arc::clone(&services.caller), documents, fleet_manual::FILES);
-        let api = super::http_routes::api(&services, pages, Arc::new(move || current.borrow().http_rate));
-        let http = super::http_routes::all(&services, api.clone(), Arc::new(self.standing.clone()));
-        let ServiceRoutes { client, peer, audit, functions, webhooks, .. } = services;
-        tasks.spawn(Arc::clone(&webhooks).record_deliveries());
+        let mut gateway = Gateway::new(self.site.clone());
+        let feed = crate::daemon::features::install(&mut gateway, inputs, self, &keys)?;
+
+        let audit: Arc<dyn AuditLog> = Arc::new(Auditor::start(self.site.clone()));
+        let access = Access {
+            keys: keys.clone(),
+            audit: Arc::clone(&audit),
+            sites: Arc::new(self.sites.clone()),
+            site_rules: self.site_rules.clone(),
+            trusts_sites: settings.trusts_sites,
+        };
+        let fleet_gateway::Services { client, caller, peer, remote_clients, functions, tasks: of_features } =
+            gateway.into_services(access)?;
+        *tasks = of_features;
+        self.sites.serve(SiteTopic::Client, remote_clients);
         let call = move |job, key, name, arguments| functions.clone().call(job, key, name, arguments).boxed();
         tasks.spawn(self.functions.clone().serve(call));
+
+        let webhooks = Arc::new(Webhooks::new(self.hooks()));
+        tasks.spawn(Arc::clone(&webhooks).record_deliveries());
+        let uploads = ReplicatedUploads { files: self.files.clone(), voters: VoterReplicas(self.site.clone()) };
+        let forms = Arc::new(Forms::new(Arc::clone(&webhooks), Box::new(uploads)));
+
+        let pages = fleet_ui::routes(Arc::clone(&caller), documents, fleet_manual::FILES);
+        let handlers = HttpHandlers { caller, feed, webhooks: Arc::clone(&webhooks), forms, audit: Arc::clone(&audit) };
+        let current = inputs.process.settings.subscribe();
+        let api = super::http_routes::api(&handlers, pages, Arc::new(move || current.borrow().http_rate));
+        let http = super::http_routes::all(&handlers, api.clone(), Arc::new(self.standing.clone()));
+
         let (actors, links) = mpsc::channel(ACTOR_LINKS_WAITING_MAX);
         // The task ends with the listener.
         tokio::spawn(crate::daemon::tasks::actor_mesh::take_over(self.links.clone(), links));
-        let (stranger, verifier) = (self.stranger(), keys.clone());
+
+        let stranger = self.stranger();
+        let verifier = keys.clone();
         let api = api.fallback(fleet_http_server::unknown_path);
         let local = api.layer(middleware::from_fn(move |request: Request, next: Next| {
             let caller = verifier.caller(&stranger, request.headers());
@@ -205,13 +202,23 @@ impl Parts {
             name: self.identity.name.clone(),
             site: self.site.clone(),
             membership: self.membership.clone(),
-            hooks: self.events().hooks(),
+            hooks: self.hooks(),
         }
     }
 
     /// Receives events from outside.
     pub(crate) fn events(&self) -> Events {
-        Events::new(self.site.clone(), self.node.clone(), self.reserve_bytes)
+        Events::new(self.site.clone(), self.node.clone(), self.other_sites(), self.reserve_bytes)
+    }
+
+    /// Takes the reports of triggers to the leader.
+    pub(crate) fn hooks(&self) -> Hooks {
+        Hooks::new(self.site.clone(), self.node.clone(), self.reserve_bytes)
+    }
+
+    /// Calls other sites for this site's clients.
+    pub(crate) fn other_sites(&self) -> OtherSites {
+        OtherSites::new(Arc::new(self.sites.clone()))
     }
 }
 
@@ -401,7 +408,7 @@ pub(crate) async fn open_group(
         clock: Arc::clone(site_clock()),
         time: TimeConfig { probation, synchronized_time: Some(super::time_synchronization::read) },
         network: Arc::new(NetworkPort::new(peers.clone())),
-        apply_commands: fleet_replication::fsm::apply,
+        apply_commands: fleet_model::fsm::apply,
     };
     let opened = runtime.spawn(Group::open(config)).await;
     let failed = |source: Box<dyn std::error::Error + Send + Sync>| {
@@ -439,7 +446,7 @@ pub(crate) async fn open_effects(
     let workflows = workflows.clone();
     let functions = Functions::default();
     let capacity = Capacity::of_machine();
-    let connections = crate::daemon::operations::secrets::connections(settings, site, trust)?;
+    let connections = crate::daemon::features::secrets::connections(settings, site, trust)?;
     let effects = Effects::new(Options {
         site: site.name().to_owned(),
         http_timeout: HTTP_TIMEOUT,
@@ -452,10 +459,10 @@ pub(crate) async fn open_effects(
         reserved: crate::daemon::start::job_rights::reserved_folders(settings)?,
         browser: settings.browser,
         user: crate::daemon::start::job_rights::user(settings)?,
-        secrets: crate::daemon::operations::secrets::local_sources(settings),
-        secret_services: crate::daemon::operations::secrets::sources(settings, site, trust)?,
+        secrets: crate::daemon::features::secrets::local_sources(settings),
+        secret_services: crate::daemon::features::secrets::sources(settings, site, trust)?,
         connections: Some(Arc::new(connections.clone())),
-        secret_guard: Some(crate::daemon::operations::secrets::guard(site, workflows.clone())),
+        secret_guard: Some(crate::daemon::features::secrets::guard(site, workflows.clone())),
         extra_authorities_pem: Vec::new(),
         tls: settings.tls.clone(),
         proxies: proxies(settings),
@@ -508,14 +515,6 @@ fn open_files(settings: &Settings, directory: &DataDir) -> Result<JobFiles, Erro
     let disk = directory.path().to_owned();
     JobFiles::open(directory.path(), limits, move || fleet_os::disk::space(&disk).ok().map(|space| space.free))
         .map_err(|source| Error::new(ErrorKind::Internal, "open the files of jobs").with_source(source))
-}
-
-/// The OpenID provider in the settings.
-fn provider(settings: &Settings) -> Result<Option<Arc<Provider>>, Error> {
-    let Some(provider) = settings.provider.clone() else { return Ok(None) };
-    let client = JsonClient::new(settings.tls.clone(), proxies(settings))
-        .map_err(|source| Error::new(ErrorKind::InvalidInput, "set up the OpenID provider").with_source(source))?;
-    Ok(Some(Provider::new(provider, client)))
 }
 
 /// The proxies in the settings, otherwise those in the environment of this process.

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use fleet_core::Error;
 use fleet_core::floors::FLOOR;
-use fleet_replication::command::COMMAND_VERSION;
+use fleet_model::command::COMMAND_VERSION;
+use fleet_model::jobs;
 use fleet_site_access::{Site, read_failed};
 use fleet_store::SCHEMA_VERSION;
-use fleet_store::state::jobs;
 
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 

@@ -6,9 +6,9 @@
 //! The site continues in a new epoch, as after `site recover`. Otherwise it would use the positions of the lost entries again.
 
 use fleet_core::{GroupId, NodeId};
-use fleet_grpc_server::recovery::{ASKED, MARK};
-use fleet_store::record::NodeStanding;
-use fleet_store::state::members;
+use fleet_members::recovery::{ASKED, MARK};
+use fleet_model::members;
+use fleet_model::members::record::NodeStanding;
 use fleet_store::{Acceptance, LostEntries};
 use fleet_trust::identity::Identity;
 

@@ -2,7 +2,7 @@
 //! sites do not get it.
 
 use fleet_core::{Digest, Error};
-use fleet_grpc_server::create_token;
+use fleet_members::create_token;
 use fleet_protocol::pb::v1::CreateTokenRequest;
 use fleet_trust::identity::DataDir;
 

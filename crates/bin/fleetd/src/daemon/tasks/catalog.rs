@@ -9,14 +9,14 @@ use fleet_core::limits::CATALOG_DELETION_RETENTION;
 use fleet_core::{Error, ErrorKind};
 use fleet_job_runtime::{Intake, InterpreterPort, Workflows};
 use fleet_membership::Membership;
-use fleet_node::catalog::{self, Catalog, CatalogTrust, Freshness, SyncPolicy};
+use fleet_node::catalog;
+use fleet_node::catalog::{Catalog, CatalogTrust, Freshness, SyncPolicy};
 use fleet_node::decisions::site_rules::SiteRules;
 use fleet_protocol::Revocation;
 use fleet_site_access::{CatalogPort, Roster, Site, next_beat};
 use fleet_sites::deployments::NodeSignatures;
 use fleet_sites::vouching::{AuthoritySignatures, key_of, revocation_of, vouch};
-use fleet_store::Store;
-use fleet_store::record::CatalogKey;
+use fleet_store::{CatalogKey, Store};
 use fleet_trust::authority::{NODE_LIFETIME, SITE_LIFETIME};
 use fleet_trust::identity::Identity;
 use fleet_trust::renewal::EXPIRED_MAX;
@@ -79,7 +79,7 @@ pub(crate) fn workflows(
     let freshness = Freshness::new(catalog.clone(), Arc::new(port));
     let intake = Intake::new(identity.site.clone(), interpreter.clone());
     let group = site.group().clone();
-    Workflows::new(freshness, intake, move || group.check_gate(fleet_store::since::GRANTS).is_ok())
+    Workflows::new(freshness, intake, move || group.check_gate(fleet_model::since::GRANTS).is_ok())
 }
 
 /// Synchronizes the copy with those of the site's other nodes.

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use fleet_core::NodeId;
 use fleet_membership::Membership;
+use fleet_model::members::record::{NodeRecord, NodeStanding};
 use fleet_site_access::Site;
-use fleet_store::record::{NodeRecord, NodeStanding};
 use fleet_trust::identity::Identity;
 
 use super::own_address::{of_machine, receives};
@@ -104,7 +104,7 @@ async fn resolve(place: &str) -> Vec<SocketAddr> {
 #[cfg(test)]
 mod tests {
     use fleet_core::Timestamp;
-    use fleet_store::record::NodeProfile;
+    use fleet_model::members::record::NodeProfile;
 
     use super::*;
     use crate::daemon::identity::trust_tests::profile;

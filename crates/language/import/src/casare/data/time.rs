@@ -1,4 +1,4 @@
-//! Dates and times. The current time is that of the journal, and a time without an offset counts as UTC.
+//! Dates and times. The current time is that of the journal, and a time without an offset is that of the robot.
 
 use jiff::Timestamp;
 use jiff::tz::TimeZoneDatabase;
@@ -48,14 +48,14 @@ fn offsets(name: &str) -> Result<Value, String> {
 }
 
 fn current(node: &Node<'_>) -> Outcome {
-    let zone = match node.choice("timezone", "local")?.as_str() {
-        "local" => String::new(),
-        name => format!(" | time_in_zone({})", offsets(name)?),
-    };
     let text =
         node.given("format").map_or_else(|| "iso_text".to_owned(), |format| format!("time_text({})", format.text()));
-    let step = Step::object(format!("now | time_of_seconds{zone} | time_ports + {{datetime: {text}}}"));
-    Ok(step.members("datetime").members(TIME_PORTS).alias("result", "datetime").alias("formatted", "datetime"))
+    let program = match node.choice("timezone", "local")?.as_str() {
+        "local" => format!("now | local_time | time_ports + {{timestamp: now, datetime: {text}}}"),
+        name => format!("now | time_of_seconds | time_in_zone({}) | time_ports + {{datetime: {text}}}", offsets(name)?),
+    };
+    let step = Step::object(program).members("datetime").members(TIME_PORTS);
+    Ok(step.alias("result", "datetime").alias("formatted", "datetime"))
 }
 
 fn timestamp(node: &Node<'_>) -> Outcome {
@@ -63,38 +63,48 @@ fn timestamp(node: &Node<'_>) -> Outcome {
     Ok(Step::value("timestamp", program))
 }
 
-/// A parameter as a time, in the format of another parameter if there is one.
-fn read(node: &Node<'_>, names: &str, format: &str) -> Result<Expr, String> {
-    let value = node.required(names)?;
-    Ok(match node.given(format) {
-        Some(format) => value.pipe(format!("time_in_format({})", format.text())),
-        None => value.pipe("as_time"),
-    })
+/// A value as a time. Only a timestamp needs the robot's zone.
+fn moment(value: &Expr) -> Expr {
+    let is_date = value.constant().and_then(Value::as_str).is_some_and(|text| text.trim().parse::<f64>().is_err());
+    value.pipe(if is_date { "as_time" } else { "as_moment" })
+}
+
+/// A value as a time in the format of the parameter `format`, if there is one.
+fn in_format(node: &Node<'_>, value: &Expr, format: &str) -> Option<Expr> {
+    node.given(format).map(|format| value.pipe(format!("time_in_format({})", format.text())))
 }
 
 fn format(node: &Node<'_>) -> Outcome {
     let format = node.given("format output_format").map_or_else(|| "%Y-%m-%d %H:%M:%S".into(), Expr::text);
-    Ok(Step::value("result", format!("{} | time_text({format})", read(node, "datetime date", "input_format")?)))
+    let value = node.required("datetime date")?;
+    let time = in_format(node, &value, "input_format").unwrap_or_else(|| moment(&value));
+    Ok(Step::value("result", format!("{time} | time_text({format})")))
 }
 
 fn parse(node: &Node<'_>) -> Outcome {
-    let time = read(node, "datetime_string datetime text", "format")?;
-    let step = Step::object(format!("{time} | time_ports + {{iso_format: iso_text, success: true}}"));
-    Ok(step.members("iso_format").members(TIME_PORTS))
+    let value = node.required("datetime_string datetime text")?;
+    let time = in_format(node, &value, "format").unwrap_or_else(|| value.pipe("as_time"));
+    let step = Step::object(format!("{time} | time_ports + {{iso_format: iso_text, success: true}} | del(.timestamp)"));
+    Ok(step.members("iso_format").members(TIME_PORTS).derived("timestamp", ".iso_format | as_time | local_seconds"))
 }
 
 fn add(node: &Node<'_>) -> Outcome {
-    let start = node.given("datetime date").map_or_else(|| "now".to_owned(), |start| format!("{start} // now"));
+    let start = match node.given("datetime date") {
+        Some(start) if start.constant().is_some() => start,
+        Some(start) => start.pipe(". // now"),
+        None => Expr::jq("now"),
+    };
     let units = UNITS.iter().filter_map(|(name, seconds)| Some(format!("{} * {seconds}", node.given(name)?.number())));
     let seconds = units.collect::<Vec<_>>().join(", ");
-    let ports = "{result: iso_text, timestamp: time_seconds}";
-    Ok(Step::object(format!("{start} | as_time | .wall += (([0] + [{seconds}] | add) * 1000000 | round) | {ports}"))
-        .members("result timestamp"))
+    let later = moment(&start).pipe(format!(".wall += (([0] + [{seconds}] | add) * 1000000 | round)"));
+    let step = Step::object(format!("{later} | {{result: iso_text}}"));
+    Ok(step.members("result timestamp").derived("timestamp", ".result | as_time | local_seconds"))
 }
 
 fn between(node: &Node<'_>) -> Result<String, String> {
-    let (first, second) = (node.required("datetime_1 datetime1 start")?, node.required("datetime_2 datetime2 end")?);
-    Ok(format!("{first} | as_time | time_difference({second} | as_time)"))
+    let first = moment(&node.required("datetime_1 datetime1 start")?);
+    let second = moment(&node.required("datetime_2 datetime2 end")?);
+    Ok(format!("{first} | time_difference({second})"))
 }
 
 fn difference(node: &Node<'_>) -> Outcome {

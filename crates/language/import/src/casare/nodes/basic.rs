@@ -80,8 +80,9 @@ fn log_error(node: &Node<'_>) -> Outcome {
     let context = node.dict("context");
     let details = context.pipe(r#"if . == {} then "" else " | Context: " + tojson end"#);
     let step = write_log(node, Expr::jq(format!(r#""[" + {kind} + "] " + {message} + {details}"#)), "error")?;
-    let entry =
-        format!("{{timestamp: (now | todate), error_type: {kind}, error_message: {message}, context: {context}}}");
+    let entry = format!(
+        "{{timestamp: (now | local_time | iso_text), error_type: {kind}, error_message: {message}, context: {context}}}"
+    );
     Ok(step.port("log_entry", Expr::Term(entry)))
 }
 

@@ -4,7 +4,8 @@
 
 use serde_json::Value;
 
-use super::tool::{Tool, positive};
+use super::controls::translated;
+use super::tool::{Tool, positive, with_table_ports};
 use crate::casare::expr::Expr;
 use crate::casare::node::Node;
 use crate::casare::step::{NodeType, Outcome, Step};
@@ -57,7 +58,13 @@ pub(super) fn time_limit(node: &Node<'_>) -> Option<Expr> {
 }
 
 fn element<'a>(node: &'a Node<'a>, tool: &'static str) -> Result<Tool<'a>, String> {
-    page(node, tool).need("selector", "selector")
+    first_match(page(node, tool), Some(node.required("selector")?))
+}
+
+/// Chooses the element that Playwright would: the first match of `selector`, whose texts may be parts.
+pub(super) fn first_match(tool: Tool<'_>, selector: Option<Expr>) -> Result<Tool<'_>, String> {
+    let Some(selector) = selector else { return Ok(tool) };
+    Ok(tool.set("selector", translated(&selector, "browser_selector")?).set("index", 0))
 }
 
 pub(super) fn finish(tool: Tool<'_>, ports: &[(&str, &str)]) -> Step {
@@ -135,10 +142,8 @@ fn select(node: &Node<'_>) -> Outcome {
 }
 
 fn press(node: &Node<'_>) -> Outcome {
-    Ok(finish(
-        page(node, "browser.press").pass("selector", "selector", Expr::text).set("key", node.text("key", "Enter")),
-        &[],
-    ))
+    let tool = first_match(page(node, "browser.press"), node.given("selector"))?;
+    Ok(finish(tool.set("key", node.text("key", "Enter")), &[]))
 }
 
 fn extract_text(node: &Node<'_>) -> Outcome {
@@ -152,8 +157,15 @@ fn attribute(node: &Node<'_>) -> Outcome {
 }
 
 fn images(node: &Node<'_>) -> Outcome {
-    let tool =
-        page(node, "browser.evaluate").set("script", "[...new Set([...document.images].map(image => image.src))]");
+    const IMAGES: &str = "[...document.images].map(image => image.src)";
+    const BACKGROUNDS: &str = r#"[...document.querySelectorAll("*")]
+  .flatMap(element => [...getComputedStyle(element).backgroundImage.matchAll(/url\("(.*?)"\)/g)].map(found => found[1]))"#;
+
+    let script = match node.is_set("include_backgrounds", true)? {
+        true => format!("[...new Set({IMAGES}.concat({BACKGROUNDS}))]"),
+        false => format!("[...new Set({IMAGES})]"),
+    };
+    let tool = page(node, "browser.evaluate").set("script", script.as_str());
     Ok(finish(tool, &[("images", ".value"), ("count", ".value | length")]))
 }
 
@@ -164,15 +176,19 @@ fn page_value(node: &Node<'_>, script: &str, port: &'static str) -> Step {
 }
 
 fn screenshot(node: &Node<'_>) -> Outcome {
-    let tool = page(node, "browser.screenshot").pass("selector", "selector", Expr::text);
+    let tool = first_match(page(node, "browser.screenshot"), node.given("selector"))?;
     let tool = tool.pass("path", "file_path path", Expr::text).pass("fullPage", "full_page", Expr::flag);
     Ok(finish(tool, &[("file_path", ".path"), ("attachment_file", "[.path]")]).alias("path", "file_path"))
 }
 
 fn table(node: &Node<'_>) -> Outcome {
-    let tool = page(node, "browser.table").set("selector", node.text("table_selector selector", "table"));
-    let tool = tool.pass("header", "has_header include_headers", Expr::flag).maybe("limit", positive(node, "max_rows"));
-    let step = finish(tool, &[("data", ".rows"), ("headers", ".columns"), ("row_count", ".count")]);
+    let tool = first_match(page(node, "browser.table"), Some(node.text("table_selector selector", "table")))?;
+    // CasareRPA reads the rows that the page has at that moment.
+    let tool = tool.set("maxPages", 1).set("waitForRequests", false).set("doubtfulRows", "keep");
+    let tool =
+        tool.pass("header", "has_header include_headers", Expr::flag).unless_null("limit", positive(node, "max_rows"));
+    let has_header = node.flag("has_header include_headers", true);
+    let step = with_table_ports(finish(tool, &[]), &has_header, positive(node, "max_rows"));
     Ok(step.store(node.name("output_variable"), "data").store(node.name("variable_name"), "data"))
 }
 

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::browser::{finish, page, time_limit};
+use super::browser::{finish, first_match, page, time_limit};
 use super::tool::Tool;
 use crate::casare::expr::Expr;
 use crate::casare::node::Node;
@@ -26,7 +26,7 @@ fn dialog(node: &Node<'_>) -> Outcome {
     prepare["output"] = json!({"as": "${ {} }"});
     let mut tasks = vec![json!({"answer": prepare})];
     if let Some(selector) = node.given("trigger_selector") {
-        tasks.push(json!({"click": page(node, "browser.click").set("selector", selector.text()).task()}));
+        tasks.push(json!({"click": first_match(page(node, "browser.click"), Some(selector))?.task()}));
     }
     let looks = time_limit(node).unwrap_or(30.into()).pipe(format!("[range(. * {LOOKS_PER_SECOND} | ceil)]"));
     let look = page(node, "browser.evaluate").set("script", "0").task();
@@ -45,7 +45,7 @@ fn cookies(node: &Node<'_>) -> Outcome {
     let all = || page(node, "browser.cookies");
     let (tool, list) = match node.choice("operation", "get")?.as_str() {
         "get" => {
-            let name = node.given("cookie_name").map(|name| name.text().pipe(r#"if . == "" then null end"#));
+            let name = node.given("cookie_name").map(|name| name.text().pipe(r#"if . == "" then empty end"#));
             (all().maybe("name", name), Expr::jq(".cookies"))
         }
         "export" => (all(), Expr::jq(".cookies")),
@@ -66,7 +66,7 @@ fn cookies(node: &Node<'_>) -> Outcome {
 /// The cookies in JSON, or else the one that the other settings describe.
 fn new_cookies(node: &Node<'_>) -> Result<Expr, String> {
     if let Some(given) = node.json("cookies_json cookies_input") {
-        return Ok(given.pipe(r#"parsed_json | if type == "object" then [.] end"#));
+        return Ok(given.pipe(r#"parsed_json | if type == "object" then [.] end | map(map_values(values))"#));
     }
     let members = [
         ("name", node.filled("cookie_name")?),

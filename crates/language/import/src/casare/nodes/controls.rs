@@ -96,10 +96,14 @@ impl<'a> Target<'a> {
     }
 }
 
-/// The node's `selector` for the tools. A constant one is translated and checked before the job runs.
+/// The node's `selector` for the tools.
 fn selector(node: &Node<'_>) -> Result<Expr, String> {
-    let written = node.json("selector").ok_or("`selector` is missing")?;
-    let translated = written.pipe("uia_selector");
+    translated(&node.json("selector").ok_or("`selector` is missing")?, "uia_selector")
+}
+
+/// The result of a jq `function` for a selector. A constant one is translated and checked before the job runs.
+pub(super) fn translated(written: &Expr, function: &str) -> Result<Expr, String> {
+    let translated = written.pipe(function);
     if written.constant().is_none() {
         return Ok(translated);
     }
@@ -125,7 +129,13 @@ fn find(node: &Node<'_>) -> Outcome {
     Ok(step.ports(&[ELEMENT_PORT, ("found", "found_uia_element != null")]))
 }
 
+/// CasareRPA searches all windows, so a search in the last one could wrongly find nothing.
 fn exists(node: &Node<'_>) -> Outcome {
+    node.required("window").map_err(|error| {
+        format!(
+            r#"{error}; add `"window": "{{{{NODE.window}}}}"` to its `config`, with the node that finds the window"#
+        )
+    })?;
     let step = Target::searched(node)?.search(node.number("timeout", 0));
     Ok(step.ports(&[ELEMENT_PORT, ("exists", "found_uia_element != null")]))
 }
@@ -213,7 +223,8 @@ fn select_tab(node: &Node<'_>) -> Outcome {
     let tool = if index.constant().is_none() {
         let position = index.pipe(r#"if IN(null, "") then -1 end | as_integer | if . == -1 then null end"#);
         let name = node.text("tab_name", "");
-        tool.set("option", position.pipe(format!("if . then null else {name} end"))).set("position", position)
+        tool.set("option", position.pipe(format!("if . then empty else {name} end")))
+            .unless_null("position", Some(position))
     } else if index.clone().integer() == (-1).into() {
         tool.set("option", node.filled("tab_name")?)
     } else {

@@ -29,9 +29,6 @@ fn download(node: &Node<'_>) -> Outcome {
     let has_browser = node.scope.graph.vertices.iter().any(|vertex| OPENERS.contains(&vertex.type_name));
     // A reference or a connection may ask for the browser too.
     let needs_browser = node.flag("use_browser", false) != false.into();
-    if has_browser && !needs_browser && node.vertex.parameters.has("use_browser") {
-        node.warn("it uses the browser despite `use_browser: false`, because the file opens one");
-    }
     let task = if has_browser || needs_browser { in_browser(node)? } else { json!({"do": directly(node)?}) };
     let ports = [("path", ".path"), ("size", ".size"), ("attachment_file", "[.path]")];
     Ok(Step::task(task).ports(&ports).alias("file_path", "path"))

@@ -47,7 +47,7 @@ fn send(node: &Node<'_>) -> Outcome {
         Some(name) => reference::concatenate([name.text().pipe("tojson"), " <".into(), from, ">".into()]),
         None => from,
     });
-    let tool = tool.maybe("from", from).set("to", node.required("to_email to")?).maybe("cc", node.given("cc"));
+    let tool = tool.unless_null("from", from).set("to", node.required("to_email to")?).maybe("cc", node.given("cc"));
     let tool = tool.maybe("bcc", node.given("bcc")).maybe("replyTo", node.given("reply_to"));
     let tool =
         tool.set("subject", node.text("subject", "")).maybe("attachments", node.given("attachments").map(several));

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::tool::{Tool, positive, several};
+use super::tool::{Tool, positive, several, with_table_ports};
 use crate::casare::expr::Expr;
 use crate::casare::node::Node;
 use crate::casare::step::{NodeType, Outcome};
@@ -38,7 +38,7 @@ const INFO: [(&str, &str); 9] = [
     ("is_dir", r#".type == "folder""#),
     ("is_directory", r#".type == "folder""#),
     ("size", ".size"),
-    ("modified", ".modified"),
+    ("modified", "(.modified | values | as_time | time_seconds | local_time | iso_text) // null"),
     ("name", ".name"),
     ("extension", r#".name // "" | [scan(".(\\.[^.]+)$")][0][0] // """#),
     ("parent", r#".path | sub("/?[^/]*$"; "")"#),
@@ -57,7 +57,7 @@ fn by_action(node: &Node<'_>) -> Outcome {
 pub(super) fn on_file<'a>(node: &'a Node<'a>, tool: &'static str) -> Result<Tool<'a>, String> {
     let is_default = |encoding: &Expr| ["utf-8", "utf8"].iter().any(|name| *encoding == (*name).into());
     let encoding = node.given("encoding").filter(|encoding| !is_default(encoding));
-    Ok(Tool::new(node, tool).need("path", FILE)?.maybe("encoding", encoding))
+    Ok(Tool::new(node, tool).need("path", FILE)?.unless_null("encoding", encoding))
 }
 
 fn read(node: &Node<'_>) -> Outcome {
@@ -104,8 +104,10 @@ fn list(node: &Node<'_>, only: &str) -> Outcome {
         (_, true) => "folders",
     };
     let tool = Tool::new(node, "files.list").need("path", FOLDER)?.pass("pattern", "pattern", Expr::text);
-    let tool =
-        tool.pass("recursive", "recursive", Expr::flag).set("only", only).maybe("limit", positive(node, "max_results"));
+    let tool = tool
+        .pass("recursive", "recursive", Expr::flag)
+        .set("only", only)
+        .unless_null("limit", positive(node, "max_results"));
     Ok(tool.step(&[
         ("items", "[.entries[].path]"),
         ("files", r#"[.entries[] | select(.type != "folder").path]"#),
@@ -118,11 +120,7 @@ fn exists(node: &Node<'_>) -> Outcome {
     let exists = match node.choice("check_type", "any")?.as_str() {
         "file" => INFO[1].1,
         "directory" => INFO[2].1,
-        "any" => INFO[0].1,
-        _ => {
-            node.warn("`check_type` is not `file`, `directory` or `any`, so it counts as `any`");
-            INFO[0].1
-        }
+        _ => INFO[0].1,
     };
     Ok(Tool::new(node, "files.info").need("path", FILE)?.step(&[("exists", exists)]).ports(&INFO[1..4]))
 }
@@ -136,12 +134,13 @@ fn info(node: &Node<'_>) -> Outcome {
 }
 
 fn read_csv(node: &Node<'_>) -> Outcome {
-    let tool = on_file(node, "files.readCsv")?.pass("header", "has_header", Expr::flag);
+    let has_header = node.flag("has_header", true);
+    let tool = on_file(node, "files.readCsv")?.set("header", has_header.clone()).set("doubtfulRows", "keep");
     let first_row = positive(node, "skip_rows").map(|rows| rows.pipe(". + 1"));
     // The comma is the editor's default, so the tool may detect another separator.
-    let tool = tool.maybe("separator", node.given("delimiter").filter(|separator| *separator != ",".into()));
-    let tool = tool.maybe("firstRow", first_row).maybe("limit", positive(node, "max_rows"));
-    Ok(tool.step(&[("data", ".rows"), ("headers", ".columns"), ("row_count", ".count")]).alias("rows", "data"))
+    let tool = tool.unless_null("separator", node.given("delimiter").filter(|separator| *separator != ",".into()));
+    let tool = tool.unless_null("firstRow", first_row).unless_null("limit", positive(node, "max_rows"));
+    Ok(with_table_ports(tool.step(&[]), &has_header, positive(node, "max_rows")).alias("rows", "data"))
 }
 
 fn write_csv(node: &Node<'_>) -> Outcome {
@@ -169,8 +168,8 @@ fn zip(node: &Node<'_>) -> Outcome {
             // The last parts of the path may be a pattern.
             let source = node.required("source_path files")?.text();
             let folder = source.pipe(r#"sub("/?[^/]*[*?].*$"; "") | if . == "" then "." end"#);
-            let pattern = source.pipe(r#"if test("[*?]") then split("/")[-1] else null end"#);
-            let base = source.pipe(format!(r#"if test("[*?]") then {folder} else null end"#));
+            let pattern = source.pipe(r#"if test("[*?]") then split("/")[-1] else empty end"#);
+            let base = source.pipe(format!(r#"if test("[*?]") then {folder} else empty end"#));
             tool.set("from", folder.pipe("[.]")).set("pattern", pattern).set("base", base)
         }
     };

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::browser::{finish, page};
+use super::browser::{finish, first_match, page};
 use super::tool::Tool;
 use crate::casare::expr::Expr;
 use crate::casare::node::Node;
@@ -45,10 +45,9 @@ fn fields(node: &Node<'_>) -> Result<Expr, String> {
 
 fn fill(node: &Node<'_>) -> Outcome {
     let fields = fields(node)?;
-    node.warn("it fails if it cannot fill a field, whereas CasareRPA skips the field");
-    let on_field = |tool| page(node, tool).set("selector", Expr::jq("$form_field.selector"));
+    let on_field = |tool| first_match(page(node, tool), Some(Expr::jq("$form_field.selector")));
     let value = Expr::jq("$form_field.value");
-    let mut inspect = on_field("browser.read").set("property", "outerHtml").task();
+    let mut inspect = on_field("browser.read")?.set("property", "outerHtml").task();
     inspect["output"] = json!({"as": Expr::jq(format!("{{tool: (.value | {TOOL_FOR_MARKUP})}}")).field()});
     let only_for = |name: &str, tool: Tool<'_>| {
         let mut task = tool.task();
@@ -58,9 +57,9 @@ fn fill(node: &Node<'_>) -> Outcome {
     let clear = Expr::jq("$form_field.clear_first").flag();
     let mut each = vec![
         json!({"inspect": inspect}),
-        only_for("select", on_field("browser.select").set("value", value.clone().text())),
-        only_for("check", on_field("browser.check").set("checked", value.clone().flag())),
-        only_for("type", on_field("browser.type").set("value", value.text()).set("clear", clear)),
+        only_for("select", on_field("browser.select")?.set("value", value.clone().text())),
+        only_for("check", on_field("browser.check")?.set("checked", value.clone().flag())),
+        only_for("type", on_field("browser.type")?.set("value", value.text()).set("clear", clear)),
     ];
     let pause_seconds = node.amount("wait_between_fields", 0.0)? / 1000.0;
     each.extend((pause_seconds > 0.0).then(|| json!({"pause": {"wait": task::duration(&pause_seconds.into())}})));
@@ -68,7 +67,7 @@ fn fill(node: &Node<'_>) -> Outcome {
     let mut tasks: Vec<Value> = vec![json!({"fill": all})];
     if node.is_set("auto_submit", false)? {
         let button = node.text("form_selector", "form").pipe(SUBMIT);
-        let mut submit = page(node, "browser.click").set("selector", button).task();
+        let mut submit = page(node, "browser.click").set("selector", button).set("index", 0).task();
         submit["if"] = fields.pipe(". != []").field();
         tasks.push(json!({"submit": submit}));
     }

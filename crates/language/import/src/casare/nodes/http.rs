@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::tool::refuse;
 use crate::casare::expr::Expr;
 use crate::casare::node::Node;
 use crate::casare::reference::Piece;
@@ -51,8 +52,9 @@ pub(super) fn arguments(node: &Node<'_>, method: &Expr, url: &str) -> Result<Val
             pairs => with[key] = Expr::jq(pairs.program()).field(),
         }
     }
-    if node.given("proxy").is_some() || node.flag("verify_ssl", true) != true.into() {
-        node.warn("`proxy` and `verify_ssl` are ignored; the robot's settings apply");
+    refuse(node, "proxy", "remove it, and set `robot.proxy` on the robots")?;
+    if node.flag("verify_ssl", true) != true.into() {
+        return Err("`verify_ssl` must be true; add the server's certificate to `robot.tls`".to_owned());
     }
     Ok(with)
 }

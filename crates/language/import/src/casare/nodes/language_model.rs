@@ -24,9 +24,6 @@ fn call<'a>(
     prompt: &str,
     temperature: impl Into<Value>,
 ) -> Result<Tool<'a>, String> {
-    if node.raw("model").and_then(Value::as_str).is_some_and(|model| model.contains('/')) {
-        node.warn("the connection's server gets `model` unchanged; remove a prefix that selects the provider");
-    }
     node.warn("replies can differ, because Fleet has its own instructions and defaults; compare some results");
 
     let tool = connection::call(node, operation)?.need("prompt", prompt)?.pass("model", "model", optional_text);
@@ -38,7 +35,6 @@ fn step(tool: Tool<'_>, ports: &[(&str, &str)]) -> Step {
 }
 
 fn ask(node: &Node<'_>, prompt: &str) -> Outcome {
-    node.warn("a reply that is cut off at `max_tokens` fails the node");
     let limit = positive(node, "max_tokens").map_or(1000.into(), |limit| limit.pipe(". // 1000"));
     let tool = call(node, "llm.ask", prompt, 0.7)?.pass("system", "system_prompt", optional_text);
     Ok(step(tool.set("maxTokens", limit), &[("response", ".text"), ("model_used", ".model")]))

@@ -31,7 +31,7 @@ fn on_message<'a>(node: &'a Node<'a>, tool: &'static str) -> Result<Tool<'a>, St
         event.pipe(r#".uid // error("the input of the job names no message; start the job with a mail trigger")"#);
     let folder = event.pipe(format!(".folder // {}", node.text("folder", "INBOX")));
     let tool = Tool::new(node, tool).set("server", server).login(node).set("folder", folder);
-    Ok(tool.set("uid", uid).set("uidValidity", event.pipe(".uidValidity")))
+    Ok(tool.set("uid", uid).set("uidValidity", event.pipe(".uidValidity // empty")))
 }
 
 /// A jq condition for a message that passes the node's filters.
@@ -42,6 +42,16 @@ fn is_wanted(node: &Node<'_>) -> String {
     }
     conditions.push(format!(r#"(.unread or ({} | not) or error("{ALREADY_READ}"))"#, node.flag("unread_only", true)));
     conditions.join(" and ")
+}
+
+/// The task that ends the job unless its input meets the jq condition `wanted`.
+pub(super) fn skip_unless(wanted: &str) -> Value {
+    json!({"skip": {
+        "if": Expr::jq(format!("{wanted} | not")).field(),
+        "call": "log",
+        "with": {"message": "the message does not pass the filters of the trigger node", "level": "info"},
+        "then": "end",
+    }})
 }
 
 fn receive(node: &Node<'_>) -> Outcome {
@@ -55,14 +65,8 @@ fn receive(node: &Node<'_>) -> Outcome {
     ));
     let read = || on_message(node, "email.read").map(|tool| tool.set("html", true));
     let wanted = format!(r#".messages[0] // error("the message is no longer in its folder") | {}"#, is_wanted(node));
-    let skip = json!({
-        "if": Expr::jq(format!("{wanted} | not")).field(),
-        "call": "log",
-        "with": {"message": "the message does not pass the filters of the trigger node", "level": "info"},
-        "then": "end",
-    });
     // A first task named `fetch` would allow retries. One after the mark would find the message already read.
-    let mut tasks: Vec<Value> = vec![json!({"read": read()?.task()}), json!({"skip": skip})];
+    let mut tasks: Vec<Value> = vec![json!({"read": read()?.task()}), skip_unless(&wanted)];
     if node.is_set("download_attachments", false)? {
         let folder = node.given("attachment_dir").map_or("Downloads".into(), Expr::text);
         tasks.push(json!({"save": read()?.set("saveTo", folder).task()}));

@@ -1,11 +1,11 @@
 //! Nodes for PDF files: calls of the tool server `pdf`.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use super::tool::{Tool, positive, several};
+use super::tool::{TIMEOUT_SECONDS, Tool, positive, several};
 use crate::casare::expr::Expr;
 use crate::casare::node::Node;
-use crate::casare::step::{NodeType, Outcome};
+use crate::casare::step::{NodeType, Outcome, Step};
 
 pub(super) const TYPES: &[NodeType] = &[
     ("ReadPDFTextNode", pdf_text),
@@ -46,13 +46,24 @@ fn merge(node: &Node<'_>) -> Outcome {
     Ok(tool.need("to", "output_path")?.step(&WRITTEN))
 }
 
+/// `pdf.split` has its own names for the parts, so each page is a call.
 fn split(node: &Node<'_>) -> Outcome {
-    if node.given("filename_pattern").is_some() {
-        node.warn("`filename_pattern` is ignored; the files are named NAME-1.pdf and so on");
-    }
-    Ok(on_pdf(node, "pdf.split")?
-        .need("to", "output_dir")?
-        .step(&[("output_files", ".files"), ("page_count", ".count")]))
+    let folder = node.required("output_dir")?.text();
+    let pattern = node.given("filename_pattern").map_or("page_{n}.pdf".into(), Expr::text);
+    let path = |number: &str| {
+        Expr::jq(format!(r#"{folder} + "/" + ({pattern} | split("{{n}}") | join({number} | tostring))"#))
+    };
+
+    let save = on_pdf(node, "pdf.pages")?.set("pages", Expr::jq("$pdf_page | tostring")).set("to", path("$pdf_page"));
+    let each = json!({
+        "for": {"each": "pdf_page", "in": "${ [range(1; .pageCount + 1)] }"},
+        "do": [{"save": save.task()}],
+        "output": {"as": "${ $input }"},
+    });
+    let tasks = json!([{"fetch": on_pdf(node, "pdf.info")?.task()}, {"request": each}]);
+    let files = format!("[range(1; .pageCount + 1) as $pdf_page | {}]", path("$pdf_page"));
+    let step = Step::task(json!({"do": tasks, "timeout": node.timeout("timeout", TIMEOUT_SECONDS)}));
+    Ok(step.ports(&[("output_files", files.as_str()), ("page_count", ".pageCount")]))
 }
 
 fn extract_pages(node: &Node<'_>) -> Outcome {

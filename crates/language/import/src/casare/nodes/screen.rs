@@ -12,7 +12,7 @@ pub(super) const TYPES: &[NodeType] =
 fn area(node: &Node<'_>) -> Option<Expr> {
     let region = node.json("region")?.dict();
     let complete = "{x: 0, y: 0, width: 100, height: 100} + . | {x, y, width, height} | map_values(as_integer)";
-    Some(region.pipe(format!("if . == {{}} then null else {complete} end")))
+    Some(region.pipe(format!("if . == {{}} then empty else {complete} end")))
 }
 
 fn screenshot(node: &Node<'_>) -> Outcome {
@@ -31,7 +31,7 @@ fn screenshot(node: &Node<'_>) -> Outcome {
 fn recognize(node: &Node<'_>) -> Outcome {
     let engine = node.choice("engine", "auto")?;
     if !["auto", "tesseract"].contains(&engine.as_str()) {
-        node.warn(format!("it uses tesseract instead of `{engine}`"));
+        return Err(format!("`engine` must be auto or tesseract, not `{engine}`"));
     }
     let language = node.text("language", "eng");
     let tool = match node.given("image image_path") {

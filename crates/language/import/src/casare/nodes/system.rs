@@ -47,9 +47,7 @@ fn list_services(node: &Node<'_>) -> Outcome {
 
 fn list_processes(node: &Node<'_>) -> Outcome {
     let has_details = node.is_set("include_details", true)?;
-    if has_details {
-        node.warn("the details of a process lack `cpu_percent` and `username`");
-    }
+    node.lacks("cpu_percent .username")?;
 
     let action = if has_details { "details" } else { "list" };
     let arguments = [action.into(), node.text("filter_name", ""), 0.into()];

@@ -42,6 +42,12 @@ impl<'a> Tool<'a> {
         value.into_iter().fold(self, |tool, value| tool.set(argument, value))
     }
 
+    /// Sets an argument of a standard tool, which is omitted if it turns out to be `null`.
+    pub(super) fn unless_null(self, argument: &str, value: Option<Expr>) -> Self {
+        let omissible = |value: Expr| if value.constant().is_some() { value } else { value.pipe(". // empty") };
+        self.maybe(argument, value.map(omissible))
+    }
+
     /// Sets an argument to a text that the node must have.
     pub(super) fn need(self, argument: &str, names: &str) -> Result<Self, String> {
         let value = self.node.required(names)?.text();
@@ -128,4 +134,11 @@ pub(super) fn comma_separated(value: Expr) -> Expr {
 /// Refuses a parameter that would change the result if it were ignored.
 pub(super) fn refuse(node: &Node<'_>, name: &str, next_step: &str) -> Result<(), String> {
     node.given(name).map_or(Ok(()), |_| Err(format!("`{name}` is not supported; {next_step}")))
+}
+
+/// The ports of a tool that reads a table.
+pub(super) fn with_table_ports(step: Step, has_header: &Expr, limit: Option<Expr>) -> Step {
+    let cut = limit.map(|limit| format!(" | .[:{limit}]")).unwrap_or_default();
+    let rows = Expr::jq(format!("with_rows_aside({has_header}){cut}"));
+    step.port("row_count", rows.pipe("length")).port("data", rows).ports(&[("headers", ".columns")])
 }

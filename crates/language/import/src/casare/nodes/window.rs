@@ -57,7 +57,8 @@ fn after(first: Option<Value>, second: Value) -> Step {
 fn launch(node: &Node<'_>) -> Outcome {
     let program = node.required("application_path")?.text();
     if node.is_set("keep_open", true)? && node.scope.graph.vertices.iter().all(|vertex| vertex.type_name != CLOSE) {
-        node.warn("the program ends with the job, despite `keep_open`");
+        let advice = "add a `CloseApplication` after its work is saved, or set `keep_open` to false";
+        return Err(format!("the program would end with the job, despite `keep_open`; {advice}"));
     }
     let arguments = match computed(node, "arguments") {
         Some(whole) => Some(whole.text().pipe("command_words")),

@@ -24,8 +24,11 @@ fn open(node: &Node<'_>) -> Outcome {
 fn text(node: &Node<'_>) -> Outcome {
     let opened = || Some(node.scope.port(handle::nearest(node.scope.graph, node.index, OPEN)?, "document"));
     let path = node.given("document").or_else(opened).ok_or("`document` is missing")?;
-    node.warn("paragraphs end with `\\n` instead of `\\r`, and `word_count` counts no punctuation");
-    let ports = [("text", ".text"), ("word_count", ".text | text_words | length")];
+    // Word ends each paragraph with a carriage return, and counts that and punctuation as words.
+    let ports = [
+        ("text", r#".text | split("\n") | map(. + "\r") | add // "\r""#),
+        ("word_count", r#"[.text + "\n" | scan("\\w+(?:['’]\\w+)*|[^\\w\\s]+|\n")] | length"#),
+    ];
     Ok(Tool::new(node, "word.read").set("path", path).step(&ports))
 }
 

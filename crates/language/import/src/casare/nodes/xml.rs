@@ -82,9 +82,6 @@ fn read(node: &Node<'_>) -> Outcome {
 /// A declaration in the text is replaced, because it may name another encoding than that of the file.
 fn write(node: &Node<'_>) -> Outcome {
     let is_pretty = node.is_set("pretty_print", true)?;
-    if is_pretty {
-        node.warn("it keeps the indentation of `xml_string`, despite `pretty_print`");
-    }
     let is_declared = node.is_set("xml_declaration", true)? || is_pretty;
     let label =
         node.text("encoding", "utf-8").pipe(r#"ascii_downcase | rtrimstr("-sig") | sub("^latin.?1$"; "iso-8859-1")"#);

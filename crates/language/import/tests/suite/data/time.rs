@@ -1,6 +1,12 @@
-//! Dates and times. Every job starts at 2023-11-14T22:13:20Z.
+//! Dates and times. Every job starts at 2023-11-14T22:13:20Z, on a robot in UTC unless the test has another zone.
+
+use fleet_workflow::machine::effect::Effect;
+use fleet_workflow::machine::event::Outcome;
+use serde_json::{Value, json};
 
 use super::check;
+use crate::casare::{python, single};
+use crate::driver::{self, Run};
 
 #[test]
 fn current_time_is_that_of_the_journal() {
@@ -68,5 +74,56 @@ fn times_are_added_and_compared() {
         ["DateTimeCompare", {"datetime_1": 1, "datetime_2": 2}, {"is_before": true, "is_after": false, "comparison": -1}]
         ["DateTimeCompare", {"datetime_1": 1, "datetime_2": [2]}, "is not a date"]
         "#,
+    );
+}
+
+/// Runs one node on a robot in Sydney, whose clocks went forward on 1 October 2023 and back on 7 April 2024.
+fn in_sydney(node_type: &str, config: &Value, port: &str) -> Run {
+    let zone = json!({"offsets": [[0, 36_000], [1_696_089_600, 39_600], [1_712_419_200, 36_000]]});
+    let script = |effect: &Effect| matches!(effect, Effect::Tool(_)).then(|| Outcome::Ok(zone.clone()));
+    driver::run_with(&single(node_type, config, &[port]), &json!({}), &[], script)
+}
+
+#[test]
+fn local_times_are_those_of_python_on_the_robot() {
+    let parsed = |text: &str| json!(["ParseDateTime", {"datetime_string": text}, "timestamp", format!("int(D.fromisoformat('{text}').timestamp())")]);
+    let cases = json!([
+        ["GetCurrentDateTime", {}, "datetime", "now.isoformat()"],
+        ["GetCurrentDateTime", {}, "timestamp", "int(now.timestamp())"],
+        ["SetVariable", {"variable_name": "a", "value": "{{$currentDate}} {{$currentTime}}"}, "value", "str(now)"],
+        ["SetVariable", {"variable_name": "a", "value": "@{today()}"}, "value", "str(now.date())"],
+        ["FormatDateTime", {"datetime": 1_712_419_200}, "result", "str(D.fromtimestamp(1712419200))"],
+        ["DateTimeAdd", {"days": 200}, "result", "(now + timedelta(200)).isoformat()"],
+        ["DateTimeAdd", {"days": 200}, "timestamp", "int((now + timedelta(200)).timestamp())"],
+        parsed("2023-10-01T02:30"), parsed("2023-10-01T03:00"), parsed("2024-04-07T02:30"), parsed("2024-04-07T03:00"),
+        parsed("2024-01-01T00:00+01:00"),
+    ]);
+    let code = "import os, time; from datetime import datetime as D, timedelta
+os.environ['TZ'] = 'AEST-10AEDT,M10.1.0,M4.1.0/3'; time.tzset(); now = D.fromtimestamp(1700000000)
+result = [eval(case[3]) for case in data]";
+    let expected = python(code, &cases);
+    for (index, case) in cases.as_array().expect("cases").iter().enumerate() {
+        let [node_type, port] = [0, 2].map(|at| case[at].as_str().expect("a name"));
+        assert_eq!(in_sydney(node_type, &case[1], port).output()[port], expected[index], "{case}");
+    }
+}
+
+#[test]
+fn file_without_local_times_asks_for_no_zone() {
+    for (node_type, config, port) in [
+        ("GetCurrentDateTime", json!({"timezone": "Asia/Tokyo"}), "datetime"),
+        ("GetTimestamp", json!({}), "timestamp"),
+        ("ParseDateTime", json!({"datetime_string": "{{$timestamp}}", "format": "%Y%f"}), "year"),
+        ("DateTimeAdd", json!({"datetime": "2024-01-01", "days": 1}), "result"),
+    ] {
+        let run = in_sydney(node_type, &config, port);
+        assert!(run.result.is_ok() && run.effects.is_empty(), "{run:?}");
+    }
+}
+
+#[test]
+fn local_time_is_not_compared_with_an_offset() {
+    check(
+        r#"["DateTimeDiff", {"datetime_1": "2024-01-01", "datetime_2": "2024-01-01T00:00Z"}, "only one of the two"]"#,
     );
 }

@@ -66,8 +66,23 @@ fn dialogs_get_the_answer_of_their_node() {
     });
     let expected = json!({"ask.message": "Name?", "later.dialog_type": "confirm", "title.result": "Adatrue"});
     check(nodes, &expected);
+    assert!(run(json!({"open": open, "wait": accept}), "").error().starts_with("TimeoutError: no dialog appeared"));
     let nodes = json!({"open": open, "click": ["ClickElement", {"selector": "#ask"}], "too_late": accept});
-    assert!(run(nodes, "").error().starts_with("TimeoutError: no dialog appeared"));
+    assert!(run(nodes, "").error().contains("the page asked a question"));
+}
+
+#[test]
+#[ignore = "needs fleet-tools and Chromium"]
+fn selector_takes_the_first_match_of_a_part() {
+    let page = "data:text/html,<div><p>INV-100 (it's open) <b>Pay now</b><p>INV-10 <b>Pay</b></div>";
+    let text = |selector: &str| json!(["ExtractText", {"selector": selector}]);
+    let nodes = json!({
+        "open": ["LaunchBrowser", {"url": page}],
+        "first": text("b"),
+        "part": text("p:has-text('inv-10') >> text=pay"),
+        "marks": text(r#"p:has-text("(it's") b"#),
+    });
+    check(nodes, &json!({"first.text": "Pay now", "part.text": "Pay now", "marks.text": "Pay now"}));
 }
 
 #[test]
@@ -87,4 +102,14 @@ fn cookies_are_exported_deleted_and_imported() {
         nodes,
         &json!({"clear.count": 2, "import.count": 2, "get.count": 1, "get.cookie.name": "b", "get.cookie.value": "7"}),
     );
+}
+
+#[test]
+#[ignore = "needs fleet-tools and Chromium"]
+fn scraped_rows_are_all_those_of_the_page() {
+    let rows = [["a", "10"], ["b", "20"], ["Total", "30"], ["c", "5"], ["d", "6"], ["Total", "11"]];
+    let body = rows.map(|[item, amount]| format!("<tr><td>{item}<td>{amount}")).concat();
+    let url = format!("data:text/html,<table><thead><tr><th>item<th>amount<tbody>{body}</table>");
+    let nodes = json!({"open": ["LaunchBrowser", {"url": url}], "table": ["TableScraper"]});
+    check(nodes, &json!({"table.data": rows.map(|[item, amount]| json!({"item": item, "amount": amount}))}));
 }

@@ -1,6 +1,7 @@
 //! Nodes for XML and Word. CasareRPA uses Python's ElementTree, so that library judges the XML nodes.
 
 use std::fs;
+use std::path::Path;
 use std::process::Command;
 
 use serde_json::json;
@@ -116,18 +117,23 @@ fn xml_with_many_records_becomes_json() {
     check(nodes, &json!({"all.json_data.all.r[299].a": "299", "find.count": 300}));
 }
 
+/// Lets LibreOffice save a text in `folder`, as the file `note` of this format.
+fn write_note(folder: &Path, text: &str, format: &str) {
+    fs::write(folder.join("note.txt"), text).expect("a file");
+    let profile = format!("-env:UserInstallation=file://{}/profile", folder.display());
+    let mut command = Command::new("soffice");
+    command.args([&profile, "--headless", "--convert-to", format, "note.txt"]).current_dir(folder);
+    assert!(command.output().expect("LibreOffice").status.success());
+}
+
 #[test]
 #[ignore = "needs fleet-tools and LibreOffice"]
 fn word_nodes_read_a_document() {
     let folder = tempfile::tempdir().expect("a folder");
-    fs::write(folder.path().join("note.txt"), "Dear Ada\nThank you\n").expect("a file");
-    let profile = format!("-env:UserInstallation=file://{}/profile", folder.path().display());
-    let mut command = Command::new("soffice");
-    command.args([&profile, "--headless", "--convert-to", "docx", "note.txt"]).current_dir(folder.path());
-    assert!(command.output().expect("LibreOffice").status.success());
+    write_note(folder.path(), "Dear Ada\nThank you\n", "docx");
     let open = |name: &str| json!(["WordOpen", {"file_path": folder.path().join(name)}]);
     let nodes = json!({"open": open("note.docx"), "get": ["WordGetText"], "close": ["WordClose", {"save": true}]});
-    check(nodes, &json!({"get.text": "Dear Ada\nThank you", "get.word_count": 4}));
+    check(nodes, &json!({"get.text": "Dear Ada\rThank you\r", "get.word_count": 6}));
     assert!(run(json!({"open": open("missing.docx")}), "").result.is_err());
 }
 
@@ -138,4 +144,18 @@ fn tail_ends_at_a_comment_and_empty_xml_fails() {
     check(json!({"parse": parse, "find": ["XPathQuery", {"xpath": "a"}]}), &json!({"find.results[0].tail": "x"}));
     let find = json!(["XPathQuery", {"xpath": "a", "xml_string": "{{parse.root_text}}"}]);
     assert!(run(json!({"parse": parse, "find": find}), "").result.is_err());
+}
+
+#[test]
+#[ignore = "needs fleet-tools and LibreOffice"]
+fn pages_of_a_split_file_follow_the_pattern() {
+    let folder = tempfile::tempdir().expect("a folder");
+    write_note(folder.path(), "One\n\x0cTwo", "pdf");
+
+    let [whole, parts] = ["note.pdf", "parts"].map(|name| folder.path().join(name));
+    let nodes = json!({
+        "split": ["SplitPDF", {"input_file": whole, "output_dir": parts}],
+        "read": ["ReadPDFText", {"file_path": parts.join("page_2.pdf")}],
+    });
+    check(nodes, &json!({"split.page_count": 2, "read.text": "Two"}));
 }

@@ -162,6 +162,7 @@ impl Mistake {
             Self::Order(left, right) => format!("compares {} with {}", left.kind(), right.kind()),
             Self::NothingToCompare => "compares two missing members".to_owned(),
             Self::NullInText => "puts null into a text".to_owned(),
+            Self::NullAsKey => "uses null as a key".to_owned(),
             Self::Rounded => "has a number beyond 64 bits, which keeps only about 16 digits".to_owned(),
             Self::NotText => "decodes bytes that are not text".to_owned(),
             Self::SeveralResults => "has several results".to_owned(),
@@ -176,7 +177,11 @@ impl Mistake {
             Self::Calculation(left, right) | Self::Order(left, right) => {
                 matches!(left, Val::Null) || matches!(right, Val::Null)
             }
-            Self::NothingToCompare | Self::NullInText | Self::MissingParameter | Self::NothingExpected => true,
+            Self::NothingToCompare
+            | Self::NullInText
+            | Self::NullAsKey
+            | Self::MissingParameter
+            | Self::NothingExpected => true,
             Self::NotText | Self::Rounded | Self::SeveralResults | Self::Condition(_) => false,
         }
     }
@@ -184,7 +189,10 @@ impl Mistake {
     /// The value that could take the place of its `null`.
     fn default(&self) -> &'static str {
         match self {
-            Self::Calculation(Val::Str(_), _) | Self::Calculation(_, Val::Str(_)) | Self::NullInText => "\"\"",
+            Self::Calculation(Val::Str(_), _)
+            | Self::Calculation(_, Val::Str(_))
+            | Self::NullInText
+            | Self::NullAsKey => "\"\"",
             Self::Order(Val::Str(_), _) | Self::Order(_, Val::Str(_)) => "\"\"",
             Self::Calculation(..) | Self::Order(..) => "0",
             _ => "null",
@@ -201,6 +209,7 @@ impl Mistake {
                 "a condition must be true or false, so compare the text, as in `. == \"true\"`"
             }
             Self::Condition(_) => "a condition must be true or false, so compare the value with `==` or `!=`",
+            Self::Order(Val::Bool(_), _) | Self::Order(_, Val::Bool(_)) => "convert the boolean with `tostring`",
             _ => "convert a text with `tonumber`",
         }
     }

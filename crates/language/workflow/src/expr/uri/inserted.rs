@@ -6,6 +6,7 @@
 use std::ops::Range;
 
 use crate::expr::RESULT_BYTES_MAX;
+use crate::expr::error::EvaluationError;
 
 /// An address, with the positions of the values that were inserted into it.
 #[derive(Default)]
@@ -44,22 +45,22 @@ impl Address {
     }
 
     /// Refuses an address above the limit of all results.
-    pub(in crate::expr) fn check_length(&self) -> Result<(), String> {
+    pub(in crate::expr) fn check_length(&self) -> Result<(), EvaluationError> {
         match self.text.len() as u64 > RESULT_BYTES_MAX {
-            true => Err(format!("the address is longer than {RESULT_BYTES_MAX} bytes")),
+            true => Err(EvaluationError::Limit(format!("the address is longer than {RESULT_BYTES_MAX} bytes"))),
             false => Ok(()),
         }
     }
 
     /// Refuses the first value that leads to another resource.
-    pub(in crate::expr) fn check(&self) -> Result<(), String> {
+    pub(in crate::expr) fn check(&self) -> Result<(), EvaluationError> {
         // The part after `#` is never sent. A value with a path may end with such a part on purpose.
         let cuts = |value: &&Inserted| {
             self.text.find('#').is_some_and(|at| value.range.contains(&at))
                 && !self.text[value.range.clone()].contains('/')
         };
         if let Some(value) = self.values.iter().find(cuts) {
-            return Err(refusal(value, "has a `#`"));
+            return Err(EvaluationError::Misplaced(refusal(value, "has a `#`")));
         }
         let end = self.text.find(['?', '#']).unwrap_or(self.text.len());
         let mut start = 0;
@@ -70,7 +71,7 @@ impl Address {
             let touches = |value: &&Inserted| value.range.start <= range.end && range.start <= value.range.end;
             for value in self.values.iter().filter(touches) {
                 if let Some(what) = self.fault(value, &range) {
-                    return Err(refusal(value, what));
+                    return Err(EvaluationError::Misplaced(refusal(value, what)));
                 }
             }
         }

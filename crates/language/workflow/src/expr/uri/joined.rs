@@ -6,6 +6,7 @@ use jaq_core::load::parse::{BinaryOp, Term};
 use jaq_core::ops::Math;
 
 use super::inserted::Address;
+use crate::expr::error::{EvaluationError, ExpressionError};
 use crate::expr::program::shallow_term;
 use crate::expr::template::{give, to_text};
 use crate::expr::{Names, Program, Scope, Val};
@@ -64,7 +65,7 @@ impl Joined<String> {
         operands.iter().any(|operand| matches!(operand, Operand::Literal(_))).then_some(Self(operands))
     }
 
-    pub(super) fn compile(self, names: Names<'_>) -> Result<Joined, String> {
+    pub(super) fn compile(self, names: Names<'_>) -> Result<Joined, ExpressionError> {
         let compiled = self.0.into_iter().map(|operand| match operand {
             Operand::Literal(text) => Ok(Operand::Literal(text)),
             Operand::Added(text) => Program::compile(&text, names).map(Operand::Added),
@@ -77,7 +78,7 @@ impl Joined<String> {
 
 impl Joined {
     /// Refuses the first value that leads to another resource.
-    pub(super) fn check(&self, input: &Val, scope: &Scope<'_>) -> Result<(), String> {
+    pub(super) fn check(&self, input: &Val, scope: &Scope<'_>) -> Result<(), EvaluationError> {
         let mut address = Address::default();
         let mut number = 0;
         for operand in &self.0 {

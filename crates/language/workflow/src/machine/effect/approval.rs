@@ -38,20 +38,32 @@ pub struct QuestionLevel {
     pub within_ms: Option<u64>,
 }
 
+/// Why a response is not accepted.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ResponseError {
+    /// The schema of the form has this mistake, so no data can fit.
+    #[error("{0}")]
+    Form(String),
+    /// The data violates the schema in these ways.
+    #[error("{0}")]
+    Data(String),
+}
+
 /// Checks the data of a response by the schema of the form.
 ///
 /// # Errors
 /// The first problems of the data, or that of the schema.
-pub fn check_response(form: &Value, data: &Value) -> Result<(), String> {
-    Schema::compile_form(form)?.check(&Val::from(data))
+pub fn check_response(form: &Value, data: &Value) -> Result<(), ResponseError> {
+    let schema = Schema::compile_form(form).map_err(ResponseError::Form)?;
+    schema.check(&Val::from(data)).map_err(ResponseError::Data)
 }
 
 /// The problems of `data` with the pointers of their values. A missing value has no text.
 ///
 /// # Errors
 /// The problem of the schema.
-pub fn response_problems(form: &Value, data: &Value) -> Result<Vec<(String, Option<String>)>, String> {
-    Ok(Schema::compile_form(form)?.problems(data))
+pub fn response_problems(form: &Value, data: &Value) -> Result<Vec<(String, Option<String>)>, ResponseError> {
+    Ok(Schema::compile_form(form).map_err(ResponseError::Form)?.problems(data))
 }
 
 /// A shown value as text for people. Any sender can write a reference to an upload, so it does not prove that a file exists.
@@ -87,7 +99,7 @@ mod tests {
         ] {
             let form = json!({"type": "string", "format": format});
             assert_eq!(check_response(&form, &json!(good)), Ok(()));
-            assert!(check_response(&form, &json!(bad)).unwrap_err().contains(format), "{format}");
+            assert!(check_response(&form, &json!(bad)).unwrap_err().to_string().contains(format), "{format}");
         }
         assert_eq!(check_response(&json!({"format": "textarea"}), &json!("any text")), Ok(()));
     }
@@ -103,7 +115,7 @@ mod tests {
         let form = json!({"type": "object", "properties": {"limit": {"type": "integer"}}, "required": ["limit"]});
         assert_eq!(check_response(&form, &json!({"limit": 5})), Ok(()));
         for (data, part) in [(json!({}), "limit"), (json!({"limit": "x"}), "/limit"), (json!(null), "object")] {
-            let why = check_response(&form, &data).expect_err("it does not fit");
+            let why = check_response(&form, &data).expect_err("it does not fit").to_string();
             assert!(why.contains(part), "{why}");
         }
         assert!(check_response(&json!({"type": "nothing"}), &json!({})).is_err());

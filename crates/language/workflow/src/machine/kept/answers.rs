@@ -32,11 +32,13 @@ pub(super) fn decide_all(steps: &mut [Recorded], choices: &Choices, ended_ms: u6
     }
 }
 
-/// Applies the operator's choices to `step`.
+/// Records the operator's choice in `step`. If the operator keeps a call with an unknown outcome, that call gets the
+/// result `null` at the time `ended_ms`.
 pub(super) fn decide(step: &mut KeptStep, choices: &Choices, ended_ms: u64) {
     if let Fate::Child { continued, .. } = &mut step.fate {
         *continued = None;
     }
+
     let Some(subject) = Subject::of(step) else { return };
     let for_all = || choices.get(ALL).filter(|_| subject != Subject::Unknown && step.choice.is_none());
     let Some(choice) = choices.get(&subject.id(&step.request.task)).or_else(for_all) else { return };
@@ -69,7 +71,8 @@ pub(super) fn decide_session(steps: &mut [Recorded], id: &str, choice: Choice) -
 }
 
 impl History {
-    /// Whether `id` can be the id of a choice when `new` continues this job. A misspelled one would be ignored otherwise.
+    /// Whether `id` can be the id of a choice when `new` continues this job. Without this check, a misspelled id would
+    /// be ignored.
     pub fn knows_choice(&self, new: &crate::machine::Machine, id: &str, choice: Choice) -> bool {
         let is_step = |name: &str| {
             let has_name = |step: &KeptStep| {
@@ -83,9 +86,10 @@ impl History {
             |name: &str| new.workflow.has_code() && !name.is_empty() || new.task_names().contains_key(name);
 
         let name = Subject::name_in(id);
-        [ALL, &Subject::NewSteps.id("")].contains(&id)
-            || is_old(id)
-            || name != id && (is_old(name) || may_be_new(name))
-            || renaming(id).is_some_and(|(old, new)| choice == Choice::Keep && is_old(old) && may_be_new(new))
+        let is_general = [ALL, &Subject::NewSteps.id("")].contains(&id);
+        let is_name_with_ending = || name != id && (is_old(name) || may_be_new(name));
+        let is_renaming =
+            || renaming(id).is_some_and(|(old, new)| choice == Choice::Keep && is_old(old) && may_be_new(new));
+        is_general || is_old(id) || is_name_with_ending() || is_renaming()
     }
 }

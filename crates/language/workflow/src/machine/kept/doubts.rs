@@ -11,6 +11,7 @@ use super::numbered::loops_of;
 use super::plan::Trial;
 use super::preview::{Question, Subject};
 use super::request::{Request, RequestKind};
+use super::unused_steps::Claim;
 use super::{Choice, Choices, Fate, Rule};
 use crate::machine::Machine;
 
@@ -34,7 +35,8 @@ impl Change {
     }
 }
 
-/// Applies `choice` to the finished steps that are `concerned`. Without a choice, returns their number for the question.
+/// Applies `choice` to the finished steps that are `concerned`. If there are such steps but no choice, returns their
+/// number for the question.
 fn settle(steps: &mut [Recorded], choice: Option<Choice>, concerned: impl Fn(&Recorded) -> bool) -> Option<u64> {
     let concerned = steps.iter_mut().filter(|recorded| recorded.is_finished() && concerned(recorded));
     match choice {
@@ -45,12 +47,12 @@ fn settle(steps: &mut [Recorded], choice: Option<Choice>, concerned: impl Fn(&Re
     None
 }
 
-/// The tasks in loops over indexes whose requests do not provably differ between their items.
+/// The tasks in loops over indexes whose requests may not show their data: a task has made only one request, or equal
+/// requests for several indexes.
 fn tasks_by_index(steps: &[Recorded]) -> BTreeSet<String> {
     let mut requests: BTreeMap<&str, BTreeSet<(&[String], &str)>> = BTreeMap::new();
-    for Request { task, items, content, .. } in
-        steps.iter().filter(|step| step.is_by_index).map(|found| &found.step.request)
-    {
+    for recorded in steps.iter().filter(|recorded| recorded.is_by_index) {
+        let Request { task, items, content, .. } = &recorded.step.request;
         requests.entry(task).or_default().insert((items, content));
     }
 
@@ -61,7 +63,7 @@ fn tasks_by_index(steps: &[Recorded]) -> BTreeSet<String> {
     requests.into_keys().map(str::to_owned).collect()
 }
 
-/// Applies the answers about loops of code whose steps are named by index, and returns the questions that have none.
+/// Applies the answers about loops of code whose steps are named by index. Returns the unanswered questions.
 fn settle_numbered(steps: &mut [Recorded], choices: &Choices) -> Vec<Question> {
     let names = steps.iter().filter(|recorded| !recorded.step.request.kind.is_harmless());
     let loops = loops_of(names.map(|recorded| recorded.step.request.task.as_str()));
@@ -87,8 +89,8 @@ fn settle_numbered(steps: &mut [Recorded], choices: &Choices) -> Vec<Question> {
                 };
                 let detail = unfinished.next().map(warning).unwrap_or_default();
                 if finished.is_some() || !detail.is_empty() {
-                    questions
-                        .push(Question { detail, ..Question::new(Subject::ByIndex, &stem, finished.unwrap_or(0)) });
+                    let question = Question::new(Subject::ByIndex, &stem, finished.unwrap_or(0));
+                    questions.push(Question { detail, ..question });
                 }
             }
         }
@@ -96,7 +98,8 @@ fn settle_numbered(steps: &mut [Recorded], choices: &Choices) -> Vec<Question> {
     questions
 }
 
-/// The finished step of another name that had the input which `request` has now, if the step of `request` had another one.
+/// Detects an input that has moved from one step to another. If the task of `request` has finished with a different
+/// input, returns the name of another finished step that had the input of `request`.
 pub(super) fn shifted_from<'a>(steps: &'a [Recorded], request: &Request) -> Option<&'a str> {
     let finished = || steps.iter().filter(|recorded| recorded.is_finished()).map(|recorded| &recorded.step.request);
     finished().find(|old| old.task == request.task && old.content != request.content)?;
@@ -107,15 +110,18 @@ pub(super) fn shifted_from<'a>(steps: &'a [Recorded], request: &Request) -> Opti
 }
 
 impl History {
-    /// Applies the operator's answers about doubtful `steps`, and returns the questions that have none.
+    /// Applies the operator's answers about doubtful `steps`. Returns the unanswered questions.
     pub(super) fn settle_doubts(&self, steps: &mut [Recorded], change: Change, choices: &Choices) -> Vec<Question> {
         let mut questions = Vec::new();
         let mut ask = |subject: Subject, name: &str, default: Option<Choice>, concerned: &dyn Fn(&Recorded) -> bool| {
             let choice = choices.get(&subject.id(name)).copied().or(default);
-            questions.extend(settle(steps, choice, concerned).map(|count| Question::new(subject, name, count)));
+            if let Some(count) = settle(steps, choice, concerned) {
+                questions.push(Question::new(subject, name, count));
+            }
         };
 
-        // Without an answer, only the trial can tell whether the new job repeats such an error.
+        // Only the trial can tell whether the new job avoids a compensated error, so `ask_about_undone` asks that
+        // question. An answer that was already given applies here.
         let answered = self.compensated_tasks(change).filter(|task| choices.contains_key(&Subject::Undone.id(task)));
         for task in self.compensated.as_deref().into_iter().chain(answered) {
             ask(Subject::Undone, task, None, &|_| true);
@@ -140,22 +146,17 @@ impl History {
         questions
     }
 
-    /// The tasks with errors that the ended job may have compensated, if `change` may avoid them.
+    /// The tasks whose errors the ended job may have compensated. There are none without a `change`, because the new
+    /// job then gets the same errors.
     fn compensated_tasks(&self, change: Change) -> impl Iterator<Item = &str> {
         let places = self.compensations.iter().filter(move |_| change.is_any());
         places.map(|place| self.steps[*place].step.request.task.as_str())
     }
 
-    /// The question about an error that the ended job may have compensated, if `trial` keeps earlier steps but not that error.
+    /// The question `TASK:undone`, if `trial` avoids an error that the ended job may have compensated. The results from
+    /// before that error may no longer hold.
     pub(super) fn ask_about_undone(&self, trial: &Trial, change: Change, choices: &Choices) -> Option<Question> {
-        let requests: Vec<&Request> = trial
-            .machine
-            .state
-            .reserve
-            .iter()
-            .flat_map(|reserve| reserve.claims.values())
-            .map(|claim| &claim.request)
-            .collect();
+        let requests: Vec<&Request> = trial.claims().map(|claim| &claim.request).collect();
         let used: BTreeSet<usize> = trial.used.iter().copied().collect();
         let first_finished = self.steps.iter().position(|recorded| recorded.is_finished() && !recorded.has_failed())?;
 
@@ -165,18 +166,19 @@ impl History {
             let is_due = |new: &&Request| {
                 new.task == failed.task && (new.position == failed.position || new.items == failed.items)
             };
-            first_finished < **place
-                && !used.contains(*place)
-                && (failed.items.is_empty() || requests.iter().any(is_due))
+            let follows_finished_work = first_finished < **place;
+            let is_reached = || failed.items.is_empty() || requests.iter().any(is_due);
+            follows_finished_work && !used.contains(*place) && is_reached()
         };
         let place =
             self.compensations.iter().filter(|_| change.is_any() && self.compensated.is_none()).find(is_avoided)?;
+
         let question = Question::new(Subject::Undone, &self.steps[*place].step.request.task, 1);
         (!choices.contains_key(&question.id())).then_some(question)
     }
 
-    /// The rules for `new`, a job with code. If its inputs have shifted between steps, a choice for all steps no longer
-    /// holds, and is removed from `steps` and `choices`.
+    /// The rules for `new`, a job with code. If inputs have moved between its steps, keeping all steps with `*` would
+    /// give them the wrong results. That choice is then removed from `steps` and `choices`.
     pub(super) fn rules_for_code(
         &self,
         new: &Machine,
@@ -193,8 +195,8 @@ impl History {
         if choices.get(ALL) == Some(&Choice::Keep) || self.machine.has_rule(Rule::AsksAboutShiftedInputs) {
             let watching = BTreeSet::from([Rule::AsksAboutShiftedInputs]);
             let trial = Trial::run(self, new.clone(), steps, &[], &watching);
-            let claims = trial.machine.state.reserve.iter().flat_map(|reserve| reserve.claims.values());
-            if claims.filter(|claim| claim.step.is_none()).any(|claim| shifted_from(steps, &claim.request).is_some()) {
+            let is_shifted = |claim: &Claim| claim.step.is_none() && shifted_from(steps, &claim.request).is_some();
+            if trial.claims().any(is_shifted) {
                 choices.retain(|id, choice| (id.as_str(), *choice) != (ALL, Choice::Keep));
                 for Recorded { step, .. } in steps {
                     step.choice.take_if(|choice| *choice == Choice::Keep);

@@ -5,7 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The `names` that differ only in small numbers, by their common part. Larger numbers are taken for the ids of items.
+/// Groups the `names` that differ only in their numbers, by their common part. A group counts as a loop if its smallest
+/// number is at most its size. Larger numbers are probably the ids of items.
 pub(super) fn loops_of<'a>(names: impl Iterator<Item = &'a str>) -> BTreeMap<String, BTreeSet<String>> {
     let mut loops: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for name in names {

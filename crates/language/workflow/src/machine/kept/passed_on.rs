@@ -14,7 +14,7 @@ use super::request::RequestKind;
 use super::undone::step_name;
 use crate::machine::event::{Event, Outcome};
 
-/// The members of a request that have the workflow's data.
+/// The members of a request that contain the workflow's data.
 const DATA_MEMBERS: [&str; 5] = ["input", "arguments", "data", "subject", "title"];
 /// Shorter words, such as `1` or `EUR`, are too often equal by chance.
 const WORD_BYTES_MIN: usize = 4;

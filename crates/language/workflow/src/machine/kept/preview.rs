@@ -1,4 +1,4 @@
-//! Describes a plan for the operator: what is kept, what runs, and what needs a choice.
+//! Describes a plan for the operator: the kept results, the tasks that run, and the open questions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,27 +6,29 @@ use super::doubts::shifted_from;
 use super::history::Recorded;
 use super::plan::Trial;
 use super::request::RequestKind;
-use super::reserve::{Claim, Reserve};
+use super::unused_steps::{Claim, UnusedSteps};
 use super::{Choice, Fate, KeptStep, Rule, are_concurrent};
 use crate::machine::Machine;
 
 /// Most steps that a question names.
 const NAMED_MAX: usize = 5;
 
-/// What a continuing job does first. Steps that nobody outside the job notices, such as timers, are not counted.
+/// The first actions of a continuing job. Steps that nobody outside the job notices, such as timers, are not counted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Preview {
     /// The tasks whose results are kept, each with the number of its results, in the order of the job.
     pub kept: Vec<(String, u64)>,
-    /// The same for results that are kept if the job makes their requests after the next effect.
+    /// The tasks whose results are kept if the job makes their requests after its first effect, each with the number of
+    /// these results.
     pub kept_later: Vec<(String, u64)>,
-    /// The same for finished steps that run again, because the operator has asked for that.
+    /// The tasks whose finished steps run again, each with the number of these steps.
     pub repeated: Vec<(String, u64)>,
     /// The tasks that run first.
     pub runs: Vec<String>,
     /// The choices without which the job cannot continue.
     pub questions: Vec<Question>,
-    /// If the job would fail again at once: the last task with an error or a result, which could change that.
+    /// If the job would fail again at once: the last task with an error, or else with a result. Repeating that task may
+    /// avoid the failure.
     pub last_task: Option<String>,
 }
 
@@ -48,9 +50,9 @@ pub struct Question {
 pub enum Subject {
     /// Finished steps whose requests the new job does not make.
     Finished,
-    /// The same in a loop.
+    /// Finished steps in a loop whose requests the new job does not make.
     InLoop,
-    /// The same for a task that the new workflow does not have.
+    /// Finished steps of a task that the new workflow does not have.
     Removed,
     /// Finished steps of code whose request the new code makes under a new name.
     Renamed,
@@ -58,7 +60,7 @@ pub enum Subject {
     Approval,
     /// Steps in a loop that the operator wants to keep, but that belong to no item of the new job.
     Unmatched,
-    /// Steps that the operator wants to keep, but whose task has a new namesake.
+    /// Steps that the operator wants to keep, although a new task has the same name as their task.
     Doubled,
     /// A child job that did not complete, and that the new job does not request.
     Child,
@@ -79,7 +81,7 @@ pub enum Subject {
 }
 
 impl Subject {
-    /// The subjects whose questions have the name of their task in the id, with an ending.
+    /// The subjects whose ids are a name with an ending, such as `pay:unknown`.
     const WITH_ENDING: [Self; 5] = [Self::Compensation, Self::Unknown, Self::Session, Self::ByIndex, Self::Undone];
 
     /// The name of the task or server in the id of a question.
@@ -97,10 +99,11 @@ impl Subject {
         }
     }
 
-    /// The same, with the differences that the operator must know. `has_task`: the new workflow has the task of `step`.
-    fn exactly_of(step: &KeptStep, has_task: bool, reserve: &Reserve) -> Option<Self> {
+    /// Like [`Self::of`], but with the finer distinctions that the operator must know. `has_task` says whether the new
+    /// workflow has the task of `step`.
+    fn exactly_of(step: &KeptStep, has_task: bool, unused: &UnusedSteps) -> Option<Self> {
         Some(match Self::of(step)? {
-            _ if step.is_to_keep() && reserve.doubled.contains(&step.request.task) => Self::Doubled,
+            _ if step.is_to_keep() && unused.doubled.contains(&step.request.task) => Self::Doubled,
             _ if step.is_to_keep() => Self::Unmatched,
             Self::Finished if !has_task => Self::Removed,
             Self::Finished if step.request.kind == RequestKind::Approval => Self::Approval,
@@ -133,7 +136,8 @@ impl Question {
         self.subject.id(&self.name)
     }
 
-    /// The reason for it, and the meanings of `keep` and `again`. That of `keep` is empty if it is no answer.
+    /// The reason for the question, the meaning of `keep`, and the meaning of `again`. The second text is empty if
+    /// `keep` does not answer this question.
     pub fn texts(&self) -> [String; 3] {
         let [keep, again] = self.meanings();
         let reason =
@@ -203,11 +207,13 @@ impl Question {
         }
     }
 
-    /// Adds the facts that the `stopped` requests and the ended job's `steps` give.
+    /// Adds a detail that helps to answer, such as the old and the new input. `stopped` has the new requests that wait
+    /// for a choice, and `steps` the steps of the ended job.
     fn with_detail(self, stopped: &[&Claim], steps: &[Recorded]) -> Self {
         let name = &self.name;
         let new = stopped.iter().map(|claim| &claim.request).find(|request| request.task == *name);
         let old = steps.iter().map(|recorded| &recorded.step).find(|step| step.request.task == *name && step.matters());
+
         let detail = match (old, new) {
             _ if self.subject == Subject::Removed => format!("if it was renamed, keep `{name}=NEW-NAME`"),
             (Some(old), Some(new)) if !old.request.input.is_empty() && old.request.input != new.input => {
@@ -222,12 +228,12 @@ impl Question {
 }
 
 /// The question about the first of the `stopped` requests that is a new step.
-fn about_new_steps(stopped: &[&Claim], reserve: &Reserve) -> Option<Question> {
-    let is_renamed = |claim: &Claim| reserve.unused().any(|(_, step)| reserve.is_renamed_by(step, &claim.request));
-    let is_new = |claim: &&&Claim| claim.step.is_none() && reserve.is_new_step(&claim.request) && !is_renamed(claim);
+fn about_new_steps(stopped: &[&Claim], unused: &UnusedSteps) -> Option<Question> {
+    let is_renamed = |claim: &Claim| unused.iter().any(|(_, step)| unused.is_renamed_by(step, &claim.request));
+    let is_new = |claim: &&&Claim| claim.step.is_none() && unused.is_new_step(&claim.request) && !is_renamed(claim);
     let name = &stopped.iter().find(is_new)?.request.task;
 
-    let unmatched: Vec<&str> = reserve.unmatched_tasks().collect();
+    let unmatched: Vec<&str> = unused.unmatched_tasks().collect();
     let more = unmatched.len().saturating_sub(NAMED_MAX);
     let more = if more == 0 { String::new() } else { format!(" and {more} more") };
     let named = unmatched[..unmatched.len().min(NAMED_MAX)].join("`, `");
@@ -238,93 +244,130 @@ fn about_new_steps(stopped: &[&Claim], reserve: &Reserve) -> Option<Question> {
 /// The different `names` in the order of their first occurrence, each with its number of occurrences.
 fn counted<'a>(names: impl Iterator<Item = &'a str>) -> Vec<(String, u64)> {
     let mut counts = indexmap::IndexMap::<&str, u64>::new();
-    names.for_each(|name| *counts.entry(name).or_default() += 1);
+    for name in names {
+        *counts.entry(name).or_default() += 1;
+    }
     counts.into_iter().map(|(name, count)| (name.to_owned(), count)).collect()
 }
 
-/// The names of the tasks that run first: their requests neither need a choice, nor get the result of an `unused` step.
-fn running_tasks(machine: &Machine, reserve: &Reserve, unused: &BTreeMap<usize, KeptStep>) -> Vec<String> {
+/// The names of the tasks that run first: their requests neither need a choice, nor get the result of an step in `to_store`.
+fn running_tasks(machine: &Machine, unused: &UnusedSteps, to_store: &BTreeMap<usize, KeptStep>) -> Vec<String> {
     let is_kept = |step: &KeptStep| step.choice == Some(Choice::Keep) && step.has_ended();
     let is_held = |claim: &Claim| {
-        reserve.needs_choice(claim) || claim.step.and_then(|number| unused.get(&number)).is_some_and(is_kept)
+        unused.needs_choice(claim) || claim.step.and_then(|number| to_store.get(&number)).is_some_and(is_kept)
     };
 
-    let running = machine.open_paths().into_iter().filter(|path| !reserve.claims.get(path).is_some_and(is_held));
+    let running = machine.open_paths().into_iter().filter(|path| !unused.claims.get(path).is_some_and(is_held));
     let askers = running.filter_map(|path| machine.asker(&path));
     let names = counted(askers.map(|asker| machine.workflow.tasks[asker.task].name.as_str()));
     names.into_iter().map(|(name, _)| name).collect()
 }
 
-impl Preview {
-    /// The preview of `trial`, which has run with `steps`, and the steps that the running job may still use.
-    pub(super) fn of(trial: &Trial, steps: &[Recorded]) -> (Self, BTreeMap<usize, KeptStep>) {
+/// The unused steps after a trial, sorted by what the plan does with them.
+#[derive(Default)]
+struct SortedSteps<'a> {
+    /// The number of steps that need a choice, by subject and name.
+    asked: BTreeMap<(Subject, String), u64>,
+    /// The task of each result that the job may take after its first effect.
+    kept_later: Vec<&'a str>,
+    /// The steps for the new journal, by number.
+    to_store: BTreeMap<usize, KeptStep>,
+}
+
+impl<'a> SortedSteps<'a> {
+    /// Sorts the `unused` steps of `trial`, which has run with `steps`. The `stopped` requests wait for a choice.
+    fn of(trial: &Trial, steps: &[Recorded], unused: &'a UnusedSteps, stopped: &[&Claim]) -> Self {
         let machine = &trial.machine;
-        let Some(reserve) = machine.state.reserve.as_deref() else { return Default::default() };
-        let (names, claimed) = (machine.task_names(), reserve.claimed_numbers());
+        let names = machine.task_names();
+        let claimed = unused.claimed_numbers();
+        let reached: Vec<usize> = claimed.iter().chain(trial.used.last()).copied().collect();
+
         // Only a run of code shows which steps it has.
         let has_task = |name: &str| names.contains_key(name) || machine.workflow.has_code();
-        let stopped: Vec<_> = reserve.claims.values().filter(|claim| reserve.needs_choice(claim)).collect();
-        let reached: Vec<usize> = claimed.iter().chain(trial.used.last()).copied().collect();
+        let is_stopped = |task: &str| stopped.iter().any(|claim| claim.request.task == task);
         // The new job is past the place of the step, or has no such place.
         let is_missed = |number: usize, step: &KeptStep| {
             let is_after = |later: &usize| {
                 let is_in_line = |later: &Recorded| !are_concurrent(&later.step.request.path, &step.request.path);
                 *later > number && steps.get(*later).is_some_and(is_in_line)
             };
-            machine.is_ended()
-                || !has_task(&step.request.task)
-                || stopped.iter().any(|claim| claim.request.task == step.request.task)
-                || reached.iter().any(is_after)
+            let task = step.request.task.as_str();
+            machine.is_ended() || !has_task(task) || is_stopped(task) || reached.iter().any(is_after)
         };
-        let (mut asked, mut later, mut unused) = (BTreeMap::new(), Vec::new(), BTreeMap::new());
-        for (number, step) in reserve.unused() {
+
+        let mut sorted = Self::default();
+        for (number, step) in unused.iter() {
+            let task = step.request.task.as_str();
             let is_claimed = claimed.contains(&number);
-            let is_renamed = !is_claimed && stopped.iter().any(|claim| reserve.is_renamed_by(step, &claim.request));
-            let is_open = match is_claimed {
+            let is_renamed = !is_claimed && stopped.iter().any(|claim| unused.is_renamed_by(step, &claim.request));
+            let is_doubtful = match is_claimed {
                 true => matches!(step.fate, Fate::Unknown { is_once: true, .. }),
                 false => is_renamed || is_missed(number, step),
             };
-            let task = step.request.task.as_str();
-            let is_unmatched =
-                step.is_to_keep() && !is_claimed && stopped.iter().any(|claim| claim.request.task == task);
-            let is_asked = is_open && step.is_undecided() || is_unmatched;
+            let is_unmatched = step.is_to_keep() && !is_claimed && is_stopped(task);
+            let is_asked = (is_doubtful && step.is_undecided()) || is_unmatched;
+
             // An approval with a choice has changed, and is asked again whatever the choice is.
-            let is_repeated = step.choice == Some(Choice::Again) || step.choice.is_some() && !step.is_to_keep();
+            let is_repeated = step.choice == Some(Choice::Again) || (step.choice.is_some() && !step.is_to_keep());
+            let is_kept_later = step.has_ended() && step.matters() && !is_doubtful && !is_repeated;
+
             let subject =
-                if is_renamed { Some(Subject::Renamed) } else { Subject::exactly_of(step, has_task(task), reserve) };
+                if is_renamed { Some(Subject::Renamed) } else { Subject::exactly_of(step, has_task(task), unused) };
             match subject.filter(|_| is_asked) {
-                Some(subject) => *asked.entry((subject, task.to_owned())).or_default() += 1,
-                None if step.has_ended() && step.matters() && !is_open && !is_repeated => later.push(task),
+                Some(subject) => *sorted.asked.entry((subject, task.to_owned())).or_default() += 1,
+                None if is_kept_later => sorted.kept_later.push(task),
                 // The error or timer of a removed loop item is no answer for a later item.
-                None if is_open && !step.matters() => continue,
+                None if is_doubtful && !step.matters() => continue,
                 None => {}
             }
-            unused.insert(number, step.clone());
+            sorted.to_store.insert(number, step.clone());
         }
-        let contested: BTreeSet<String> =
-            unused.values().filter(|step| step.fate != Fate::Failed).map(|step| step.request.task.clone()).collect();
-        // A step that runs again must not count as a new one.
-        let keeps_names = reserve.rules.contains(&Rule::AsksAboutNewSteps) && !contested.is_empty();
-        unused.retain(|_, step| keeps_names || contested.contains(&step.request.task));
+        sorted
+    }
+}
+
+/// Removes the tasks that have only `Failed` steps. Such a step exists only to keep its request from taking another
+/// step of its task.
+fn drop_failed_tasks(to_store: &mut BTreeMap<usize, KeptStep>, rules: &BTreeSet<Rule>) {
+    let contested: BTreeSet<String> =
+        to_store.values().filter(|step| step.fate != Fate::Failed).map(|step| step.request.task.clone()).collect();
+
+    // A step that runs again must not count as a new one.
+    let keeps_names = rules.contains(&Rule::AsksAboutNewSteps) && !contested.is_empty();
+    to_store.retain(|_, step| keeps_names || contested.contains(&step.request.task));
+}
+
+impl Preview {
+    /// The preview of `trial`, which has run with `steps`, and the steps that the running job may still use.
+    pub(super) fn of(trial: &Trial, steps: &[Recorded]) -> (Self, BTreeMap<usize, KeptStep>) {
+        let machine = &trial.machine;
+        let Some(unused) = machine.state.reserve.as_deref() else { return Default::default() };
+        let stopped: Vec<_> = unused.claims.values().filter(|claim| unused.needs_choice(claim)).collect();
+
+        let SortedSteps { mut asked, kept_later, mut to_store } = SortedSteps::of(trial, steps, unused, &stopped);
+        drop_failed_tasks(&mut to_store, &unused.rules);
+
         for (server, id) in trial.lost_sessions(steps) {
             let calls = steps.iter().filter(|recorded| recorded.step.session().is_some_and(|used| used.id == id));
             *asked.entry((Subject::Session, server)).or_default() += calls.count() as u64;
         }
+        let questions = asked.into_iter().map(|((subject, name), count)| Question::new(subject, &name, count));
+        let questions = questions.map(|question| question.with_detail(&stopped, steps));
+
         let used = || trial.used.iter().map(|number| &steps[*number]);
         let last =
             used().rfind(|recorded| recorded.has_failed()).or_else(|| used().rfind(|recorded| recorded.step.matters()));
         let kept = used().filter(|recorded| recorded.step.matters());
         let repeated = steps.iter().filter(|recorded| recorded.is_repeated);
-        let questions = asked.into_iter().map(|((subject, name), count)| Question::new(subject, &name, count));
-        let questions = questions.map(|question| question.with_detail(&stopped, steps));
+
         let preview = Self {
             kept: counted(kept.map(|recorded| recorded.step.request.task.as_str())),
-            kept_later: counted(later.into_iter()),
+            kept_later: counted(kept_later.into_iter()),
             repeated: counted(repeated.map(|recorded| recorded.step.request.task.as_str())),
-            runs: running_tasks(machine, reserve, &unused),
-            questions: questions.chain(about_new_steps(&stopped, reserve)).collect(),
+            runs: running_tasks(machine, unused, &to_store),
+            questions: questions.chain(about_new_steps(&stopped, unused)).collect(),
             last_task: last.filter(|_| machine.error().is_some()).map(|recorded| recorded.step.request.task.clone()),
         };
-        (preview, unused)
+        (preview, to_store)
     }
 }

@@ -52,7 +52,8 @@ impl Machine {
         waiting.map(|(path, _)| path.clone()).chain(self.listeners().into_iter().map(|found| found.path)).collect()
     }
 
-    /// Whether `waiting` is part of an approval's message. That is no step: it is sent exactly if its approval is asked again.
+    /// Whether `waiting` is part of an approval's message. Such a message is not a step, because it is sent if and only
+    /// if its approval is asked again.
     fn is_message(&self, waiting: &Waiting) -> bool {
         let own = waiting.activation.and_then(|id| self.state.activations.get(&id));
         let mut around = std::iter::successors(own, |inner| self.state.activations.get(&inner.parent?)).skip(1);
@@ -94,7 +95,8 @@ impl Machine {
         }
     }
 
-    /// The request at one of [`Self::open_paths`], when it is new.
+    /// Describes the request at one of [`Self::open_paths`]. Call it when the request is new, because a description can
+    /// depend on the job's current time.
     pub(in crate::machine) fn request_at(&self, path: &EffectPath) -> Request {
         let (kind, content) = match (self.state.waiting.get(path), self.effect_at(path)) {
             (_, Some(effect)) => self.describe_effect(path, effect),
@@ -109,7 +111,8 @@ impl Machine {
         self.describe(path, kind, content)
     }
 
-    /// The timeout at `path`. It belongs to the requests that it would interrupt, which are among `open`.
+    /// Describes the timeout at `path`. Its content includes the requests among `open` that it would interrupt, so it
+    /// matches only while they are unchanged.
     pub(super) fn timeout_at<'a>(&self, path: &EffectPath, open: impl Iterator<Item = &'a Request>) -> Request {
         let interrupted = open.filter(|request| is_in_task_of(path, &request.path));
         let mut contents: Vec<&str> = interrupted.map(|request| request.content.as_str()).collect();
@@ -194,6 +197,7 @@ impl Machine {
         let asker = self.asker(path);
         let items = self.items_at(path);
         let position: Vec<[usize; 2]> = self.loops_around(path).map(|(_, all, index)| [index, all.len()]).collect();
+
         // These requests may look the same for every item, but the answer for one item is no answer for another.
         let is_per_item = matches!(kind, RequestKind::Approval | RequestKind::Listen | RequestKind::Messages)
             || matches!(kind, RequestKind::Wait | RequestKind::Retry | RequestKind::Timeout);
@@ -219,11 +223,14 @@ impl Machine {
     }
 }
 
-/// A finished command stays the same request if only the rules of its workflow have changed.
+/// Removes the flag for strictness from `effect`. A finished command then stays an equal request if only that setting
+/// of its workflow has changed.
 fn without_strictness(mut effect: Value) -> Value {
     if let Value::Object(members) = &mut effect {
         members.retain(|name, value| !(matches!(name.as_str(), "is_strict" | "isStrict") && value.is_boolean()));
-        members.values_mut().for_each(|member| *member = without_strictness(member.take()));
+        for member in members.values_mut() {
+            *member = without_strictness(member.take());
+        }
     }
     effect
 }

@@ -13,7 +13,7 @@ use crate::machine::command::EffectPath;
 use crate::machine::path::step_of;
 use crate::machine::tasks::code::Undo;
 
-/// For each request, whether it was first made in answer to the cancellation.
+/// For each request, whether the job first made it as part of the cleanup after a cancellation.
 #[derive(Default)]
 pub(super) struct CleanupRequests(BTreeMap<EffectPath, bool>);
 
@@ -36,7 +36,8 @@ pub(super) fn step_name(recorded: &Recorded) -> Option<&str> {
     step_of(&recorded.step.request.path).map(|_| recorded.step.request.task.as_str())
 }
 
-/// The names of the steps that take part in some compensations.
+/// The names of the steps in a set of compensations: the undone steps, the steps that undo them, and the failed steps
+/// that have caused this.
 #[derive(Default)]
 struct Rollback<'a> {
     undone: BTreeSet<&'a str>,
@@ -55,12 +56,13 @@ impl<'a> Rollback<'a> {
         rollback
     }
 
-    /// The step that a question about it names.
+    /// The step that the question `TASK:undone` names: the first cause, or else the first undone step.
     fn subject(&self) -> Option<&'a str> {
         self.causes.first().or_else(|| self.undone.first()).copied()
     }
 
-    /// Whether a function without arguments has followed an undone step. Its request does not show if it used that result.
+    /// Whether a function without arguments has finished after an undone step. It may have used the result of that step
+    /// through a captured variable, which its request does not show.
     fn may_outdate_closure(&self, steps: &[Recorded]) -> bool {
         let is_earlier = |recorded: &&Recorded| step_name(recorded).is_none_or(|name| !self.undone.contains(name));
         steps.iter().skip_while(is_earlier).any(|later| later.is_finished() && later.step.request.input == "null")
@@ -87,6 +89,7 @@ impl History {
         if !machine.has_cleanup() {
             return;
         }
+
         let pointer = machine.error().and_then(|error| error.instance.as_ref());
         let failed = machine.workflow.tasks.iter().find(|task| Some(&task.pointer) == pointer).map(|task| &task.name);
         let is_last = |undo: &Undo| !undo.is_followed || failed.is_some_and(|name| undo.causes.contains(name));
@@ -95,16 +98,17 @@ impl History {
             rollback.causes.extend(failed.map(String::as_str));
         }
 
-        let first = self
-            .steps
-            .iter()
-            .position(|recorded| step_name(recorded).is_some_and(|name| rollback.compensations.contains(name)));
+        let is_compensation =
+            |recorded: &Recorded| step_name(recorded).is_some_and(|name| rollback.compensations.contains(name));
+        let first_compensation = self.steps.iter().position(is_compensation);
         rollback.forget(&mut self.steps);
+
         let unhandled = machine.state.code_failure.iter().flat_map(|failure| &failure.unhandled).cloned();
         let causes: Vec<String> = rollback.causes.iter().map(|name| (*name).to_owned()).chain(unhandled).collect();
         join_attempts(&mut self.steps, &causes);
 
-        let mut has_other_cleanup = first.is_some_and(|first| self.steps[first..].iter().any(Recorded::is_finished));
+        let mut has_other_cleanup =
+            first_compensation.is_some_and(|first| self.steps[first..].iter().any(Recorded::is_finished));
         for recorded in self.steps.iter_mut().filter(|recorded| cleanup.contains(&recorded.step.request.path)) {
             has_other_cleanup |= recorded.step.matters();
             recorded.discard();
@@ -123,10 +127,11 @@ impl History {
         unfinished.map(|(name, _)| Question::new(Subject::Compensation, name, 1)).collect()
     }
 
-    /// Applies the operator's answers about undone `steps`, and returns the questions that have none.
+    /// Applies the operator's answers about undone `steps`. Returns the unanswered questions.
     pub(super) fn settle_undone(&self, steps: &mut [Recorded], change: Change, choices: &Choices) -> Vec<Question> {
         let undos = &self.machine.state.undos;
-        // A saga after which the workflow went on stays undone as long as the new job takes the same path.
+        // If the workflow went on after a saga, the saga's steps stay undone as long as the new job takes the same
+        // path.
         let repeated: BTreeSet<String> = steps
             .iter()
             .filter(|recorded| !recorded.step.has_ended())

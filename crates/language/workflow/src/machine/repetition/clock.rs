@@ -17,7 +17,7 @@ impl Machine {
     pub(in crate::machine) fn repeat_clock(&mut self, id: ActivationId) {
         let Some(activation) = self.state.activations.get(&id).filter(|_| self.remembers(id)) else { return };
         let memories = || self.remembering(id).filter_map(|outer| self.memory(outer));
-        let is_set = matches!(self.workflow.tasks[activation.task].kind, Kind::Set(_));
+        let is_set = matches!(self.workflow.tasks[activation.task].kind, Kind::Set(_) | Kind::List(_));
         if !is_set && memories().all(|memory| memory.earlier.is_empty()) {
             return;
         }

@@ -96,6 +96,7 @@ fn compile_body(builder: &mut Builder<'_>, pointer: &str, body: &serde_json::Val
         builder.with_variables(Stage::TaskBody, pointer, |names| Composition::of_text(text, names, Place::Plain));
     match composed? {
         Some(composition) => Some(Body::Text(composition)),
+        None if body.is_string() => builder.parameters(pointer, body).map(Body::Value),
         None => builder.value(pointer, body).map(Body::Value),
     }
 }
@@ -220,7 +221,18 @@ impl Machine {
         let content_type = headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("content-type"));
         let place = Place::of_body(content_type.map(|(_, value)| value.as_str()));
         let input = self.input_of(id)?;
-        self.with_scope(Some(id), None, |scope| body.evaluate_at(place, input, scope)).map_err(fault::expression)
+        let text = self.with_scope(Some(id), None, |scope| body.evaluate_at(place, input, scope));
+        let text = text.map_err(fault::expression)?;
+
+        // Many servers parse such a body whatever its type, and its values would be unescaped.
+        let start = text.as_text().unwrap_or_default().trim_start();
+        let is_structured = ["{", "<", "[{", "[\""].iter().any(|opening| start.starts_with(opening));
+        if is_structured && content_type.is_none() && self.is_strict_file() {
+            return Err(fault::expression(
+                "the body begins as JSON or XML does, and its values need their escapes; add the header `Content-Type`",
+            ));
+        }
+        Ok(text)
     }
 
     fn evaluate_path(
@@ -307,10 +319,9 @@ impl Machine {
         match pairs {
             None => Ok(Vec::new()),
             Some(Pairs::Entries(entries)) => {
-                // Without a filter, a request would select everything.
-                let demand = if what == "query" { Demand::Parameter } else { Demand::Any };
-                let evaluated =
-                    entries.iter().map(|(name, text)| Ok((name.clone(), self.evaluate_for(demand, id, text)?)));
+                let evaluated = entries
+                    .iter()
+                    .map(|(name, text)| Ok((name.clone(), self.evaluate_for(Demand::Parameter, id, text)?)));
                 evaluated.collect::<Result<Vec<_>, ErrorObject>>().map(texts)
             }
             Some(Pairs::Expression(template)) => {
@@ -318,7 +329,15 @@ impl Machine {
                 let members = value.as_members();
                 let members = members
                     .ok_or_else(|| fault::expression(format!("`{what}` must give an object, not {}", value.kind())))?;
-                Ok(texts(members.map(|(name, value)| (name.to_string(), value.clone())).collect()))
+                let pairs: Vec<_> = members.map(|(name, value)| (name.to_string(), value.clone())).collect();
+                // Without a filter, a request would select everything.
+                let absent = pairs.iter().find(|(_, value)| matches!(value, Val::Null));
+                if let Some((name, _)) = absent.filter(|_| what == "query" && self.is_strict_file()) {
+                    return Err(fault::expression(format!(
+                        "`{name}` in `query` is null, as missing data is; to leave such members out, add `| del(.[] | nulls)`"
+                    )));
+                }
+                Ok(texts(pairs))
             }
         }
     }

@@ -11,7 +11,7 @@ use super::super::event::ErrorObject;
 use super::super::plan::Builder;
 use super::super::state::ActivationId;
 use super::super::variables::Stage;
-use crate::dsl::authentication::{OAuth2Client, OAuth2Properties, OAuth2Token};
+use crate::dsl::authentication::{OAuth2Client, OAuth2Properties, OAuth2Token, SettingsError};
 use crate::expr::Template;
 use crate::expr::uri::UriTemplate;
 
@@ -151,7 +151,7 @@ impl TokenRequest {
     ///
     /// # Errors
     /// The problem of the settings.
-    pub fn settled(&self) -> Result<Cow<'_, Self>, String> {
+    pub fn settled(&self) -> Result<Cow<'_, Self>, SettingsError> {
         let TokenSource::Settings { settings, is_discovered } = &self.source else { return Ok(Cow::Borrowed(self)) };
         let properties = OAuth2Properties::of(settings.expose(), !is_discovered)?;
         let (fields, client) = fields_of(&properties, |text| Some(text.to_owned())).unwrap_or_default();

@@ -11,10 +11,12 @@ use super::super::effect::tool::ToolRequest;
 use super::super::event::{ErrorObject, Outcome, ToolSession};
 use super::super::plan::{Builder, optional};
 use super::super::state::{ActivationId, Session};
+use super::super::variables::Stage;
 use super::mcp::{Transport, compile_transport};
 use crate::dsl::call::tool::{FailOnWarnings, ToolCall};
+use crate::dsl::tools::STANDARD_SERVERS;
 use crate::dsl::tools::ToolServer;
-use crate::expr::Template;
+use crate::expr::{Program, Template, ValueRules, expression_body, syntax};
 
 /// A call of a tool.
 #[derive(Debug)]
@@ -28,13 +30,14 @@ pub(in super::super) struct Tool {
 
 pub(super) fn compile(builder: &mut Builder<'_>, pointer: &str, call: &ToolCall) -> Option<Tool> {
     let server = builder.workflow.document.fleet.tool_server(&call.server);
+    let is_standard = server.transport.is_none() && STANDARD_SERVERS.contains(&call.server.as_str());
     let argument = |(name, value): (&String, &serde_json::Value)| {
         let template = match call.place_of(name, builder.workflow) {
             Some(place) => builder.placed(pointer, value, place),
             None if call.server == "sql" && name == "parameters" => builder.parameters(pointer, value),
             None => builder.value(pointer, value),
         };
-        Some((name.clone(), template?))
+        Some((name.clone(), if is_standard { omissible(builder, pointer, value, template?)? } else { template? }))
     };
     let arguments = Template::Object(call.arguments.iter().map(argument).collect::<Option<_>>()?);
     Some(Tool {
@@ -43,6 +46,27 @@ pub(super) fn compile(builder: &mut Builder<'_>, pointer: &str, call: &ToolCall)
         tool: call.tool.clone(),
         arguments,
         fail_on_warnings: call.fail_on_warnings.clone(),
+    })
+}
+
+/// A standard tool refuses `null`, so an expression leaves its argument out with `values` or `empty`. One that merely finds nothing, as `select`
+/// may, has missing data.
+fn omissible(
+    builder: &mut Builder<'_>,
+    pointer: &str,
+    value: &serde_json::Value,
+    template: Template,
+) -> Option<Template> {
+    let may_omit =
+        |body: &&str| ["values", "empty"].iter().any(|name| body.contains(name) && syntax::calls(body, name));
+    let Some(body) = value.as_str().and_then(expression_body).filter(may_omit) else { return Some(template) };
+    builder.with_variables(Stage::TaskBody, pointer, |names| {
+        // The requests of earlier interpreters must stay as they are.
+        if names.rules == ValueRules::Pasted {
+            return Ok(template);
+        }
+        let is_omitted = Program::compile(&format!("[{body}\n] | length < 1"), names)?;
+        Ok(Template::Omissible(is_omitted, Box::new(template)))
     })
 }
 

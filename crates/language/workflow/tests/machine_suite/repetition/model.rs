@@ -39,7 +39,7 @@ enum Way {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Fate {
+enum CallOutcome {
     Success,
     Refusal,
     Conflict,
@@ -53,8 +53,8 @@ enum Fate {
 }
 
 const WAYS: [Way; 5] = [Way::Try, Way::NestedTry, Way::Queue, Way::Operator, Way::TryInQueue];
-const FATES: [Fate; 10] = {
-    use Fate::*;
+const OUTCOMES: [CallOutcome; 10] = {
+    use CallOutcome::*;
     [
         Success,
         Refusal,
@@ -139,7 +139,7 @@ struct Outside {
     kind: Kind,
     way: Way,
     /// What becomes of the next requests for the payment `troubled`.
-    fates: Vec<Fate>,
+    outcomes: Vec<CallOutcome>,
     troubled: usize,
     /// The payment that was requested last.
     latest: usize,
@@ -164,20 +164,23 @@ impl Outside {
         }
 
         self.latest = usize::from(sent.path.contains("/each/1/") || sent.path.contains("pay-1"));
-        let fate = if self.latest == self.troubled { self.fates.pop() } else { None };
-        let fate = fate.unwrap_or(Fate::Success);
-        let is_seen = !matches!(fate, Fate::Conflict | Fate::Throttled | Fate::KillBeforeSending);
-        let is_accepted = is_seen && self.receive(&sent.key, fate != Fate::Refusal);
-        let error = match fate {
-            Fate::KillBeforeSending | Fate::KillAfterSending => return Reply::Kill,
-            Fate::Timeout => return Reply::Silence,
-            Fate::LostAnswer => no_response(),
-            Fate::ServerError => status(503),
-            Fate::Conflict => status(409),
-            Fate::Throttled => status(429),
-            Fate::Success | Fate::Refusal | Fate::PlannedStop if is_accepted => return Reply::Ok(Value::Null),
+        let outcome = if self.latest == self.troubled { self.outcomes.pop() } else { None };
+        let outcome = outcome.unwrap_or(CallOutcome::Success);
+        let is_seen =
+            !matches!(outcome, CallOutcome::Conflict | CallOutcome::Throttled | CallOutcome::KillBeforeSending);
+        let is_accepted = is_seen && self.receive(&sent.key, outcome != CallOutcome::Refusal);
+        let error = match outcome {
+            CallOutcome::KillBeforeSending | CallOutcome::KillAfterSending => return Reply::Kill,
+            CallOutcome::Timeout => return Reply::Silence,
+            CallOutcome::LostAnswer => no_response(),
+            CallOutcome::ServerError => status(503),
+            CallOutcome::Conflict => status(409),
+            CallOutcome::Throttled => status(429),
+            CallOutcome::Success | CallOutcome::Refusal | CallOutcome::PlannedStop if is_accepted => {
+                return Reply::Ok(Value::Null);
+            }
             // A server that has stored a refusal repeats it until somebody has removed the cause.
-            Fate::Success | Fate::Refusal | Fate::PlannedStop => {
+            CallOutcome::Success | CallOutcome::Refusal | CallOutcome::PlannedStop => {
                 self.answers.remove(&sent.key);
                 status(402)
             }
@@ -224,7 +227,7 @@ fn complete(mut job: Job, outside: &mut Outside) -> usize {
     let mut questions = 0;
     for _ in 0..8 {
         while !job.machine.is_ended() {
-            if outside.fates.last() == Some(&Fate::PlannedStop) {
+            if outside.outcomes.last() == Some(&CallOutcome::PlannedStop) {
                 job.move_on();
             }
             if !job.machine.is_ended() {
@@ -267,14 +270,14 @@ fn check(kind: Kind) {
     let share = if std::env::var("FLEET_TEST_SIZE").is_ok_and(|size| size != "small") { 1 } else { 6 };
     for way in WAYS {
         let workflow = newest(&definition(kind, way));
-        for (first, second) in FATES.into_iter().flat_map(|first| FATES.map(|second| (first, second))) {
+        for (first, second) in OUTCOMES.into_iter().flat_map(|first| OUTCOMES.map(|second| (first, second))) {
             if below(share) > 0 {
                 continue;
             }
             let mut outside = Outside {
                 kind,
                 way,
-                fates: vec![second, first],
+                outcomes: vec![second, first],
                 troubled: below(2),
                 latest: 0,
                 paid: [0; 2],

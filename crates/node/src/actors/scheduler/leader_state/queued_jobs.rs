@@ -4,11 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fleet_core::{Fence, JobId, NodeId, SessionId, Timestamp};
-use fleet_replication::command::Submission;
+use fleet_model::accounts::access;
+use fleet_model::jobs::command::Submission;
+use fleet_model::jobs::record::{EXTERNAL_TAG, Job, JobSpec, JobState, Reason};
+use fleet_model::jobs::{chains, queue};
+use fleet_model::maintenance::pause;
+use fleet_model::members::record::NodeStanding;
+use fleet_model::queues::record::DEFAULT_QUEUE;
+use fleet_model::{jobs, queues};
 use fleet_semantics::Semantics;
 use fleet_store::StateReader;
-use fleet_store::record::{DEFAULT_QUEUE, EXTERNAL_TAG, Job, JobSpec, JobState, NodeStanding, Reason};
-use fleet_store::state::{access, chains, jobs, pause, queue, queues};
 use fleet_workflow::machine::INTERPRETER_VERSION;
 
 use super::{LOAD_PAGE, LeaderState};
@@ -400,10 +405,11 @@ fn needs_of(mut spec: JobSpec) -> Needs {
 #[cfg(test)]
 mod tests {
     use fleet_core::GroupId;
+    use fleet_model::jobs::record::JournalRecord;
+    use fleet_model::jobs::tables::{JOB_SPECS, JOURNAL};
+    use fleet_model::queues::record::{Terms, retried};
+    use fleet_model::queues::tables::TERMS;
     use fleet_store::Store;
-    use fleet_store::record::queue::retried;
-    use fleet_store::record::{JournalRecord, Terms};
-    use fleet_store::state::tables::{JOB_SPECS, JOURNAL, TERMS};
     use fleet_workflow::machine::event::Event;
 
     use super::*;

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use fleet_core::limits::WORKER_LEASE_MAX;
 use fleet_core::{JobId, Timestamp};
-use fleet_store::state::jobs;
-use fleet_store::state::tables::TIMERS;
+use fleet_model::jobs;
+use fleet_model::jobs::tables::TIMERS;
 use fleet_store::{StateRead, StateReader};
 
 use super::{LOAD_PAGE, LeaderState};

@@ -7,14 +7,16 @@ use std::sync::Arc;
 
 use fleet_core::limits::CHILD_DEPTH_MAX;
 use fleet_core::{Error, ErrorKind, JobId, Timestamp};
-use fleet_replication::command::{Action, Outcome, Refusal, ScheduleCommand};
-use fleet_store::StateReader;
-use fleet_store::record::approval::ApprovalStep;
-use fleet_store::record::{
-    Content, Envelope, EventOrigin, EventPlace, Milestone, OriginKind, Payload, Schedule, TaskMilestone, Timing,
-};
-use fleet_store::state::reach::Reach;
-use fleet_store::state::{children, events, jobs, queues, schedules, triggers};
+use fleet_journal::lifecycle::TaskMilestone;
+use fleet_model::approvals::record::ApprovalStep;
+use fleet_model::command::{Action, Outcome, Refusal};
+use fleet_model::events::reach::Reach;
+use fleet_model::events::record::{Envelope, EventOrigin, EventPlace, Milestone, OriginKind};
+use fleet_model::jobs::children;
+use fleet_model::schedules::command::ScheduleCommand;
+use fleet_model::schedules::record::{Schedule, Timing};
+use fleet_model::{events, jobs, queues, schedules, triggers};
+use fleet_store::{Content, Payload, StateReader};
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::consumption::Consumption;
 use fleet_workflow::machine::on_big_stack;

@@ -5,8 +5,9 @@
 use std::sync::Arc;
 
 use fleet_core::Clock;
-use fleet_replication::command::{Action, ScheduleCommand};
-use fleet_store::state::{jobs, schedules, time};
+use fleet_model::command::Action;
+use fleet_model::schedules::command::ScheduleCommand;
+use fleet_model::{jobs, schedules, time};
 
 use super::RETRY_AFTER;
 use crate::Error;

@@ -2,8 +2,8 @@
 
 use fleet_windows::desktop::Window as Handle;
 use uiautomation::patterns::{
-    UIExpandCollapsePattern, UIScrollItemPattern, UISelectionItemPattern, UISelectionPattern, UITextPattern,
-    UITogglePattern, UIValuePattern,
+    UIExpandCollapsePattern, UIItemContainerPattern, UIScrollItemPattern, UISelectionItemPattern, UISelectionPattern,
+    UITextPattern, UITogglePattern, UIValuePattern,
 };
 use uiautomation::types::{ControlType, ExpandCollapseState, ToggleState, TreeScope, UIProperty};
 use uiautomation::{Error, UIAutomation, UIElement};
@@ -112,6 +112,10 @@ impl Automation {
         let selectable = self.automation.create_property_condition(property, true.into(), None)?;
 
         let items = optional(element.find_all(scope, &selectable))?.unwrap_or_default();
+        if has_unloaded_items(element, &items) {
+            let advice = "choose an option with the keyboard, or click one that is shown";
+            return Err(Problem::failed(format!("the list loads only the options that are in view; {advice}")));
+        }
         if items.len() > OPTIONS_MAX { Err(too_many_options()) } else { Ok(items) }
     }
 }
@@ -181,7 +185,7 @@ impl Controls for Automation {
         };
         let may_submit = native_handle(element)?.and_then(Classic::of_submitting_field).is_some();
         let takes_lines = kind == "document" && !may_submit;
-        Ok(Content { text, checked, is_editable, takes_lines, takes_value: takes_value || may_submit, doubt: None })
+        Ok(Content { text, checked, is_editable, takes_lines, takes_value: takes_value || may_submit, gap: None })
     }
 
     fn items(&self, position: usize) -> Step<Option<Vec<Item>>> {
@@ -335,6 +339,21 @@ fn visible_area(element: &UIElement) -> Step<Option<Area>> {
 
 fn has_items(element: &UIElement) -> bool {
     matches!(kind(element), "comboBox" | "list" | "tab")
+}
+
+/// Whether a virtualized list has more than its `loaded` items. A program need not support either question.
+fn has_unloaded_items(list: &UIElement, loaded: &[UIElement]) -> bool {
+    let (Ok(container), Some(last)) = (list.get_pattern::<UIItemContainerPattern>(), loaded.last()) else {
+        return false;
+    };
+    // The search also returns unloaded items, but this library cannot begin it before the first loaded one.
+    let follows = |is_selected: bool| {
+        container.find_item_by_property(last.clone(), UIProperty::SelectionItemIsSelected, is_selected.into()).is_ok()
+    };
+    let size = last.get_property_value(UIProperty::SizeOfSet).and_then(TryInto::<i32>::try_into);
+    size.is_ok_and(|size| usize::try_from(size).is_ok_and(|size| size > loaded.len()))
+        || follows(false)
+        || follows(true)
 }
 
 /// The pattern that opens an element, if it is collapsed.

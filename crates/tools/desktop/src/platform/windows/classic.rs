@@ -105,11 +105,11 @@ impl Controls for Classic {
             },
             takes_lines: kind == "edit" && handle.style() & ES_MULTILINE != 0 && !passes_enter_on(handle),
             takes_value: kind == "edit" && passes_enter_on(handle),
-            doubt: match kind {
+            gap: match kind {
                 "button" if handle.style() & 0xf == BS_OWNERDRAW => {
                     Some("the program draws this button itself, so `checked` is unknown; use `api: uia`")
                 }
-                "pane" => Some("`text` is only the title of this control, which may show more; use `api: uia`"),
+                "pane" => Some("it tells only its title; use `api: uia` or `desktop.readText`"),
                 _ => None,
             },
         })

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use fleet_tool_server::files::table::Record;
-use fleet_tool_server::{Warning, WarningKind};
 use serde_json::{Map, Value, json};
 
 use super::Write;
@@ -12,11 +11,10 @@ use super::content::tagged;
 /// The most places that a message lists.
 const LISTED_MAX: usize = 20;
 
-/// Refuses a formula that `formulas` does not list. Workflows of earlier releases have no such list, so they get a warning.
-pub(super) fn check(arguments: &Write) -> Result<Option<Warning>, String> {
-    let allowed = arguments.formulas.as_deref().unwrap_or_default();
+/// Refuses a formula that `formulas` does not list.
+pub(super) fn check(arguments: &Write) -> Result<(), String> {
     let places = places(arguments);
-    let Some(place) = places.iter().find(|place| !allowed.contains(place)) else { return Ok(None) };
+    let Some(place) = places.iter().find(|place| !arguments.formulas.contains(place)) else { return Ok(()) };
 
     // With a part of the list, the next call would be refused.
     let remedy = match places.len() {
@@ -28,10 +26,9 @@ pub(super) fn check(arguments: &Write) -> Result<Option<Warning>, String> {
     } else {
         ("column", " (for `rows`, letters and addresses name no column)")
     };
-    let text = format!(
+    Err(format!(
         "the value for {kind} `{place}` is a formula; if you intend that, {remedy}{naming}; otherwise use `tostring`"
-    );
-    if arguments.formulas.is_some() { Err(text) } else { Ok(Some(WarningKind::Ambiguous.warning(text))) }
+    ))
 }
 
 /// The addresses and columns that get a formula. A column without a name has its number in the row, from 1.

@@ -1,7 +1,6 @@
-//! Adds rows below the last row of a list or a table. It never overwrites a value.
+//! Adds rows below the last record of a list or a table. It never overwrites a value.
 
 use fleet_tables::area::{Area, Position};
-use fleet_tool_server::WarningKind;
 use serde_json::Value;
 
 use super::changes::{Changes, Entry, Rows};
@@ -10,10 +9,12 @@ use super::content::Content;
 use super::formula::{copied, reads_row, with_references};
 use super::growth::Growth;
 use super::placement::{Placement, Survey};
-use super::reference::{address, only};
+use super::reference::{address, only, overlap};
 use super::render::Effects;
+use super::rows::make_room;
 use super::strings::Strings;
 use super::table::Table;
+use super::typing::Listing;
 use super::workbook::Workbook;
 use super::worksheet::{Row, Worksheet, area_of};
 use crate::ooxml::xml::Patch;
@@ -26,54 +27,49 @@ struct Appender<'s, 'a> {
     vacated: Option<Area>,
 }
 
+/// Returns the cells of the new rows, if there are any.
 pub(super) fn append(
     book: &mut Workbook,
     index: usize,
     rows: Rows,
     changes: &mut Changes,
     effects: &mut Effects,
-) -> Result<(), String> {
-    let (part, strings) = (book.sheets[index].part.clone(), Strings::load(book)?);
-    let (placement, filter) = {
+) -> Result<Option<Listing>, String> {
+    let part = book.sheets[index].part.clone();
+    let strings = Strings::load(book)?;
+    let Placement { rows, above, model, table: before, formats, missing } = {
         let source = book.package.read(&part)?;
         let sheet = Worksheet::parse(&source)?;
-        let Some(left) = sheet.left else { return changes.put(Position::FIRST, rows) };
-        let (tables, is_1904) = (Table::all_on(book, index)?, book.is_1904);
-        let survey = Survey { sheet: &sheet, strings: &strings, tables, left, is_1904 };
-        (survey.place(rows)?, sheet.root.child("autoFilter").and_then(area_of))
+        let Some(left) = sheet.left else {
+            let has_header = rows.has_header();
+            changes.put(Position::FIRST, rows)?;
+            let listing = |area| Listing { area, has_header, first_witness: 0, last_witness: 0, is_replacement: true };
+            return Ok(changes.range.clone().map(listing));
+        };
+        let tables = Table::all_on(book, index)?;
+        Survey { sheet: &sheet, index, strings: &strings, tables, left, is_1904: book.is_1904 }.place(rows)?
     };
-    let Placement { rows, above, model, mut table, formats, passed_sum } = placement;
-    changes.warnings.extend(passed_sum.map(|sum| {
-        let text =
-            format!("the new rows are below the sum in {sum}, which leaves them out; use `insertRows`, or a table");
-        WarningKind::Incomplete.warning(text).at(sum.to_string())
-    }));
     let new_rows = above.row + 1..=above.moved(rows.len(), 0)?.row;
-    let count = table.as_ref().map_or(0, |table| new_rows.end().saturating_sub(*table.body().end()));
-    let before = table.clone().filter(|_| count > 0);
-    let growth = before.as_ref().map(|table| Growth { table, count });
-    if let (Some(growth), Some(table)) = (&growth, &mut table) {
-        above.moved(rows.len() + usize::from(table.has_total), 0)?;
-        growth.follow(book, &strings)?;
-        // The formulas of its columns may have changed.
-        *table = Table::load(book, table.part.clone(), index)?;
-        table.grow(book, count)?;
-        effects.changed.push(growth.gained());
-    } else if let Some(filter) = filter.filter(|it| (above.row..*new_rows.end()).contains(it.rows.end())) {
-        extend_filter(book, index, &Area { rows: *filter.rows.start()..=*new_rows.end(), ..filter })?;
+    above.moved(rows.len() + usize::from(before.has_total), 0)?;
+    if missing > 0 {
+        make_room(book, index, before.body().end() + 1, missing)?;
     }
+
+    let growth = Growth { table: &before, count: new_rows.end().saturating_sub(*before.body().end()) };
+    let table = grow(book, &growth, &strings, effects)?;
     let source = book.package.read(&part)?;
     let sheet = Worksheet::parse(&source)?;
     let mut appender = Appender { sheet: &sheet, strings: &strings, changes, vacated: None };
-    if let Some(growth) = &growth {
-        appender.make_room(growth)?;
+    if growth.count > 0 && !table.is_list() {
+        appender.make_room(&growth)?;
     }
+
     let model = model.map(|model| sheet.row(model)).transpose()?.flatten();
-    let formulas = table.as_ref().map(|table| column_formulas(&sheet, table, model.as_ref())).unwrap_or_default();
+    let formulas = column_formulas(&sheet, &table, model.as_ref());
     for (number, values) in new_rows.zip(rows) {
         let row = sheet.row(number)?;
         if let Some(model) = &model {
-            let columns = table.as_ref().map_or(Area::ALL.columns, |table| table.area.columns.clone());
+            let columns = &table.area.columns;
             let is_written = |column| (above.column..).zip(&values).any(|(at, it)| at == column && !it.is_null());
             appender.imitate(model, number, row.as_ref(), |column| columns.contains(&column) || is_written(column));
         }
@@ -83,7 +79,60 @@ pub(super) fn append(
             appender.changes.offer_format(Position { row: number, column }, source);
         }
     }
+
+    let first_witness = before.body().start() - 1;
+    let listing =
+        |area| Listing { area, has_header: false, first_witness, last_witness: above.row, is_replacement: false };
+    Ok(changes.range.clone().map(listing))
+}
+
+/// Adds the next `count` rows to a table or list without a total row, with the formats and formulas of its last row.
+pub(super) fn extend(
+    book: &mut Workbook,
+    table: &Table,
+    count: u32,
+    changes: &mut Changes,
+    effects: &mut Effects,
+) -> Result<(), String> {
+    if count == 0 {
+        return Ok(());
+    }
+
+    let strings = Strings::load(book)?;
+    let growth = Growth { table, count };
+    let grown = grow(book, &growth, &strings, effects)?;
+    let source = book.package.read(&book.sheets[table.sheet].part)?;
+    let sheet = Worksheet::parse(&source)?;
+    let model = table.body().next_back().map(|last| sheet.row(last)).transpose()?.flatten();
+    let formulas = column_formulas(&sheet, &grown, model.as_ref());
+
+    let mut appender = Appender { sheet: &sheet, strings: &strings, changes, vacated: None };
+    for number in growth.gained().rows {
+        let row = sheet.row(number)?;
+        if let Some(model) = &model {
+            appender.imitate(model, number, row.as_ref(), |column| table.area.columns.contains(&column));
+        }
+        appender.fill(&formulas, number, row.as_ref());
+    }
     Ok(())
+}
+
+/// Lets references and filters follow, and returns the table with its new formulas.
+fn grow(book: &mut Workbook, growth: &Growth, strings: &Strings, effects: &mut Effects) -> Result<Table, String> {
+    let old = growth.table;
+    if growth.count == 0 {
+        return Ok(old.clone());
+    }
+
+    growth.follow(book, strings)?;
+    effects.changed.push(growth.gained());
+    if old.is_list() {
+        extend_filter(book, old.sheet, &growth.gained())?;
+        return Ok(old.clone());
+    }
+    let mut table = Table::load(book, old.part.clone(), old.sheet)?;
+    table.grow(book, growth.count)?;
+    Ok(table)
 }
 
 /// A formula that new rows repeat.
@@ -151,7 +200,8 @@ impl Appender<'_, '_> {
     fn fill(&mut self, formulas: &[ColumnFormula], number: u32, row: Option<&Row>) {
         for ColumnFormula { origin, text, is_array } in formulas {
             let position = Position { row: number, ..*origin };
-            if self.is_free(position, row) {
+            let is_unwritten = matches!(self.changes.entry(position), None | Some(Entry::Content(Content::Blank)));
+            if is_unwritten && self.is_free(position, row) {
                 self.changes
                     .enter(position, Entry::Formula { text: copied(text, *origin, position), is_array: *is_array });
             }
@@ -182,9 +232,9 @@ fn column_formulas(sheet: &Worksheet, table: &Table, model: Option<&Row>) -> Vec
         let origin = Position { row: model?.number, column };
         let formula = sheet.formula_at(origin).filter(|it| it.array().is_none_or(|area| *area == only(origin)))?;
         let (text, above) = (sheet.text(formula).into_owned(), origin.row - 1);
-        // In the only row, a formula such as `=1+2` is a typed value.
-        let is_repeated =
-            if body.contains(&above) { sheet.has_copy(formula, above) } else { reads_row(&text, origin.row) };
+        // A formula such as `=1+2` is a typed value. A balance starts with another formula in the first row.
+        let is_repeated = body.contains(&above) && sheet.has_copy(formula, above)
+            || above <= *body.start() && reads_row(&text, origin.row);
         is_repeated.then(|| ColumnFormula { origin, text, is_array: formula.array().is_some() })
     };
     let formula = |(column, declared): (u32, Option<(String, bool)>)| {
@@ -194,13 +244,21 @@ fn column_formulas(sheet: &Worksheet, table: &Table, model: Option<&Row>) -> Vec
     table.area.columns.clone().zip(table.columns.iter().map(|it| it.formula.clone())).filter_map(formula).collect()
 }
 
-/// Sets the range of the filter of a sheet, and of the hidden name that repeats it.
-fn extend_filter(book: &mut Workbook, index: usize, area: &Area) -> Result<(), String> {
+/// Adds the `gained` rows of a list to the filter of its sheet, and to the hidden name that repeats its range.
+fn extend_filter(book: &mut Workbook, index: usize, gained: &Area) -> Result<(), String> {
     let part = &book.sheets[index].part;
-    let (source, mut patch) = (book.package.read(part)?, Patch::default());
-    if let Some(filter) = Worksheet::parse(&source)?.root.child("autoFilter") {
-        patch.set_tag(filter, &filter.tag().with("ref", address(area)));
+    let source = book.package.read(part)?;
+    let sheet = Worksheet::parse(&source)?;
+    let Some((filter, old)) = sheet.root.child("autoFilter").and_then(|it| Some((it, area_of(it)?))) else {
+        return Ok(());
+    };
+    let area = Area { rows: *old.rows.start()..=*gained.rows.end(), ..old.clone() };
+    if !(gained.rows.start() - 1..*gained.rows.end()).contains(old.rows.end()) || !overlap(&area, gained) {
+        return Ok(());
     }
+
+    let mut patch = Patch::default();
+    patch.set_tag(filter, &filter.tag().with("ref", address(&area)));
     book.package.apply(part, &source, patch);
     book.package.edit(&book.main.part, |root, patch| {
         for name in root.items("definedNames").iter().filter(|name| name.number("localSheetId") == Some(index)) {

@@ -1,11 +1,13 @@
 //! The tool `calculate`. The library IronCalc evaluates a copy of the cells, and only the results return to the file.
 //!
 //! The library differs from Excel in places. So it gets only the functions and forms that the tests compare with
-//! LibreOffice, after a translation that removes the known differences. LibreOffice calculates the other formulas,
-//! with a warning. Without it, they make the whole call fail.
+//! LibreOffice, after a translation that removes the known differences. LibreOffice calculates the other formulas.
+//! Without it, they make the whole call fail.
 
 #[cfg(feature = "formulas")]
 mod corrections;
+#[cfg(feature = "formulas")]
+mod day_order;
 #[cfg(feature = "formulas")]
 mod engine;
 #[cfg(feature = "formulas")]
@@ -48,13 +50,19 @@ pub(crate) fn obstacle() -> Option<String> {
 #[cfg(feature = "formulas")]
 pub(crate) fn calculate(Calculate { path }: Calculate) -> Result<Value, Failure> {
     change_file("calculate", &path.clone(), move |book| {
-        let mut outcome = engine::evaluate(book)?;
-        let warning = office::complete(book, &mut outcome)?;
+        super::sums::Sums::of_book(book)?.require_numbers(book)?;
+        let mut outcome = engine::evaluate(book, false)?;
+        day_order::check(book, &outcome)?;
+        let by_office = office::complete(book, &mut outcome)?;
         results::save(book, &outcome.cells)?;
         let (errors, error_count) = results::errors(book, &outcome.cells);
-        let result =
-            serde_json::json!({"path": path, "count": outcome.count, "errors": errors, "errorCount": error_count});
-        Ok(fleet_tool_server::with_warnings(result, warning))
+        Ok(serde_json::json!({
+            "path": path,
+            "count": outcome.count,
+            "libreOfficeCount": by_office,
+            "errors": errors,
+            "errorCount": error_count,
+        }))
     })
 }
 

@@ -4,11 +4,9 @@ use std::collections::{BTreeMap, HashSet};
 
 use fleet_tables::area::{Area, Position};
 use fleet_tool_server::files::table::{Record, arrange};
-use fleet_tool_server::{Warning, WarningKind};
 use serde_json::{Value, json};
 
-use super::content::Content;
-use super::formula::reaches_outside;
+use super::content::{Content, checked, tagged};
 use super::reference::{address, bounds, only, top_left};
 use super::styles::FormatSource;
 use super::worksheet::{FormulaKind, Worksheet, area_of};
@@ -21,8 +19,6 @@ pub(super) struct Changes {
     pub(super) heights: BTreeMap<u32, Option<String>>,
     /// The bounds of the cells that the caller has given.
     pub(super) range: Option<Area>,
-    /// Where they may not have the effect that the caller expects.
-    pub(super) warnings: Vec<Warning>,
 }
 
 /// A cell keeps its style or its entry where this has none.
@@ -31,13 +27,15 @@ pub(super) struct Change {
     pub(super) style: Option<usize>,
     /// It applies if the style has no number format.
     pub(super) fallback: Option<FormatSource>,
+    /// The code of a new number format, and the width in characters that the cell needs with it.
+    pub(super) number_format: Option<(String, usize)>,
     pub(super) entry: Option<Entry>,
 }
 
 pub(super) enum Entry {
     /// A value of the caller.
     Content(Content),
-    /// Text that stays text in a cell with a date format.
+    /// Text that stays text in any cell.
     Label(String),
     /// A formula from another place in the workbook.
     Formula { text: String, is_array: bool },
@@ -52,18 +50,29 @@ pub(super) struct Rows {
     pub(super) records: Vec<Record>,
     pub(super) columns: Vec<String>,
     pub(super) header: bool,
+    /// Whether the order of the columns is only that of the keys of objects.
+    pub(super) is_order_free: bool,
+}
+
+impl Rows {
+    pub(super) fn has_header(&self) -> bool {
+        self.header && !self.columns.is_empty()
+    }
 }
 
 impl Changes {
     pub(super) fn set(&mut self, position: Position, value: Value) -> Result<(), String> {
-        let content = Content::new(value).map_err(|reason| format!("{position}: {reason}"))?;
-        self.enter(position, Entry::Content(content));
+        let entry = match tagged(&value, "text") {
+            Some(text) => checked(text.to_owned()).map(Entry::Label),
+            None => Content::new(value).map(Entry::Content),
+        };
+        self.enter(position, entry.map_err(|reason| format!("{position}: {reason}"))?);
         self.include(position);
         Ok(())
     }
 
     /// Writes the header and the rows from `start`.
-    pub(super) fn put(&mut self, start: Position, Rows { records, columns, header }: Rows) -> Result<(), String> {
+    pub(super) fn put(&mut self, start: Position, Rows { records, columns, header, .. }: Rows) -> Result<(), String> {
         let head = (header && !columns.is_empty()).then(|| columns.iter().map(|name| json!(name)).collect());
         for (down, row) in head.into_iter().chain(arrange(records, &columns)?).enumerate() {
             for (right, value) in row.into_iter().enumerate() {
@@ -95,16 +104,6 @@ impl Changes {
 
     pub(super) fn entry(&self, position: Position) -> Option<&Entry> {
         self.cells.get(&position)?.entry.as_ref()
-    }
-
-    /// Data, such as the body of a webhook, can have the shape of a formula. This names the first one that reaches outside.
-    pub(super) fn outside_warning(&self) -> Option<Warning> {
-        let (position, _) = self.cells.iter().find(|(_, change)| {
-            matches!(&change.entry, Some(Entry::Content(Content::Formula(text))) if reaches_outside(text))
-        })?;
-        let advice = "if the value comes from other people, convert it with `tostring`";
-        let text = format!("the formula in {position} contacts a server or runs a program; {advice}");
-        Some(WarningKind::Ambiguous.warning(text))
     }
 
     /// The new entries in an area.

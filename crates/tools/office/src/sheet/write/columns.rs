@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use super::worksheet::Row;
 use crate::ooxml::xml::{Element, Patch, Tag};
 
 /// The width of a column in characters, unless its sheet has another default.
@@ -26,6 +27,13 @@ impl<'e, 'a> Columns<'e, 'a> {
 
     pub(super) fn style(&self, column: u32) -> Option<usize> {
         self.entry(column)?.number("style")
+    }
+
+    /// The style of a cell. A missing one has that of its row, or else that of its column.
+    pub(super) fn style_of_cell(&self, row: Option<&Row>, column: u32) -> usize {
+        let of_row = row.map(|row| &row.element).filter(|row| row.flag("customFormat")).and_then(|row| row.number("s"));
+        let cell = row.and_then(|row| row.cells.get(&column));
+        cell.map_or_else(|| of_row.or(self.style(column)), |cell| cell.number("s")).unwrap_or(0)
     }
 
     /// Makes a column at least this wide.

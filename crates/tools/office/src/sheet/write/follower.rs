@@ -83,7 +83,7 @@ impl<'g> Follower<'g> {
     fn trace(&self, site: Site, text: &str) -> Result<Trace, String> {
         let (table, mut trace) = (self.growth.table, Trace::default());
         let body = Extent { height: table.body().count(), kept: None };
-        for Operand { token, group, is_totaled } in operands(text) {
+        for Operand { token, group, is_totaled, .. } in operands(text) {
             let own = site.sheet.map(|own| own..=own);
             let sheets = token.sheet.as_deref().map_or(own, |name| named_sheets(&self.sheets, name));
             match token.kind {
@@ -129,7 +129,8 @@ impl<'g> Follower<'g> {
 
     /// Whether a part of a table, such as `Sales[Qty]`, has the rows that grow.
     fn is_body(&self, table: &str, brackets: &str) -> bool {
-        table.to_lowercase() == self.growth.table.name.to_lowercase()
+        !self.growth.table.is_list()
+            && table.to_lowercase() == self.growth.table.name.to_lowercase()
             && table_items(brackets).1.iter().all(|it| it == "#data")
     }
 }

@@ -7,9 +7,6 @@ use fleet_tables::find_sheet;
 
 use super::reference::Reference;
 
-/// Functions that contact a server or run a program without a click.
-const CONTACTING: [&str; 6] = ["CALL", "DDE", "IMAGE", "REGISTER.ID", "RTD", "WEBSERVICE"];
-
 pub(super) struct Token<'a> {
     /// The text before a `!`, without quotes: a sheet, `First:Last`, or `[1]Sheet` of another file.
     pub(super) sheet: Option<String>,
@@ -46,19 +43,15 @@ pub(super) fn tokens(formula: &str) -> impl Iterator<Item = Token<'_>> {
     })
 }
 
+#[cfg(feature = "formulas")]
 pub(super) fn functions(formula: &str) -> impl Iterator<Item = &str> {
     tokens(formula).filter_map(|token| if let Kind::Function(name) = token.kind { Some(name) } else { None })
 }
 
 /// The name of a function as people write it.
+#[cfg(feature = "formulas")]
 pub(super) fn plain_name(name: &str) -> String {
     name.to_uppercase().trim_start_matches("_XLFN.").trim_start_matches("_XLWS.").to_owned()
-}
-
-/// Whether the formula contacts a server or runs a program, also in the form `program|topic!item`.
-pub(super) fn reaches_outside(formula: &str) -> bool {
-    functions(formula).any(|name| CONTACTING.contains(&plain_name(name).as_str()))
-        || tokens(formula).any(|token| matches!(token.kind, Kind::Sign('|')))
 }
 
 /// The formula with other references. `change` also gets the sheet of each, and returns `None` for a lost one.

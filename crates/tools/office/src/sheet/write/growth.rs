@@ -1,4 +1,4 @@
-//! Lets references follow a table that gains rows.
+//! Lets references follow a table or a plain list that gains rows.
 //!
 //! A range over all rows of the table grows, and a reference to the total row moves with it. Nothing else on the sheet
 //! moves, so the table needs free cells below it, and a reference that would change its meaning is an error.
@@ -36,6 +36,9 @@ impl Growth<'_> {
     }
 
     pub(super) fn refusal(&self, obstacle: &str) -> String {
+        if self.table.is_list() {
+            return format!("the list cannot grow because of {obstacle}; change that in a spreadsheet program");
+        }
         format!(
             "the table `{}` cannot grow because of {obstacle}; add empty rows to the table in a spreadsheet program",
             self.table.name
@@ -48,13 +51,33 @@ impl Growth<'_> {
             let part = book.sheets[self.table.sheet].part.clone();
             let source = book.package.read(&part)?;
             let sheet = Worksheet::parse(&source)?;
-            self.require_room(book, &part, &sheet.root)?;
+            if !self.table.is_list() {
+                self.require_room(book, &part, &sheet.root)?;
+            }
             let follower =
                 Follower::new(self, book.sheet_names(), self.taken_columns(&sheet, strings)?, &book.names()?);
             book.package.apply(&part, &source, self.scopes(&follower, &sheet.root)?);
             follower
         };
+        self.follow_pivot_sources(book, &follower)?;
         rewrite_formulas(book, &|site, text| follower.formula(site, text))
+    }
+
+    fn follow_pivot_sources(&self, book: &mut Workbook, follower: &Follower) -> Result<(), String> {
+        let name = &book.sheets[self.table.sheet].name;
+        for part in book.package.parts_of_type(&["pivotCacheDefinition+xml"])? {
+            book.package.edit(&part, |root, patch| {
+                for source in root.items("cacheSource").iter().filter(|it| it.relationship().is_none()) {
+                    let is_here = source.attribute("sheet").is_some_and(|sheet| sheet == *name);
+                    if let Some(old) = source.attribute("ref").filter(|_| is_here) {
+                        let new = follower.formula(Site::new(Some(self.table.sheet), Role::Series), &old)?;
+                        patch.set_tag(source, &source.tag().with("ref", new));
+                    }
+                }
+                Ok(())
+            })?;
+        }
+        Ok(())
     }
 
     /// The columns that have content beside the new rows.

@@ -66,7 +66,7 @@ impl Resolver {
         Some(if is_joined { joined(inputs) } else { inputs })
     }
 
-    fn operand(&mut self, token: Token, own: usize, cell: Option<Position>) -> Inputs {
+    pub(super) fn operand(&mut self, token: Token, own: usize, cell: Option<Position>) -> Inputs {
         let sheets = match token.sheet.as_deref() {
             None | Some("[0]") => own..=own,
             // Another file.

@@ -5,12 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use fleet_tables::area::{Area, Position};
+use fleet_tables::position_of;
 use fleet_tables::value::DAY_SECONDS;
 use fleet_tool_server::files::table::{Record, arrange, require_columns, unique_names};
 use serde_json::{Value, json};
 
 use super::changes::Rows;
 use super::content::{parse_date, serial};
+use super::header::HEADER_ROWS_MAX;
 use super::list::List;
 use super::reference::overlap;
 use super::strings::Strings;
@@ -19,9 +21,6 @@ use super::table::Table;
 use super::worksheet::{Row, Worksheet};
 use crate::ooxml::xml::Element;
 
-/// How many rows from the top may be a title above the header.
-const HEADER_ROWS_MAX: usize = 20;
-
 pub(super) struct Placement {
     /// The values, from the column of `above`.
     pub(super) rows: Vec<Vec<Value>>,
@@ -29,16 +28,19 @@ pub(super) struct Placement {
     pub(super) above: Position,
     /// The row that the new rows imitate. A header is none.
     pub(super) model: Option<u32>,
-    pub(super) table: Option<Table>,
+    /// The table or the plain list that gains the rows.
+    pub(super) table: Table,
     /// Where new cells find a number format if the model has none, by column.
     pub(super) formats: BTreeMap<u32, FormatSource>,
-    /// A sum above the new rows that does not include them.
-    pub(super) passed_sum: Option<Position>,
+    /// How many rows must be inserted below a plain list, so that its sums and notes stay below the new rows.
+    pub(super) missing: u32,
 }
 
 /// A sheet with content.
 pub(super) struct Survey<'s, 'a> {
     pub(super) sheet: &'s Worksheet<'a>,
+    /// The position of the sheet in the workbook.
+    pub(super) index: usize,
     pub(super) strings: &'s Strings,
     pub(super) tables: Vec<Table>,
     /// The first column with content.
@@ -47,8 +49,9 @@ pub(super) struct Survey<'s, 'a> {
 }
 
 impl Survey<'_, '_> {
-    pub(super) fn place(&self, rows: Rows) -> Result<Placement, String> {
-        let is_named = rows.header && !rows.columns.is_empty();
+    pub(super) fn place(&self, mut rows: Rows) -> Result<Placement, String> {
+        rows.header |= rows.is_order_free && !rows.columns.is_empty() && self.find_header(&rows.columns).is_ok();
+        let is_named = rows.has_header();
         let (header, columns) = if rows.header { self.find_header(&rows.columns)? } else { (0, rows.columns) };
         let has_no_keys = |record: &Record| !is_named || matches!(record, Record::Array(_));
         let is_positional: Vec<_> = rows.records.iter().map(has_no_keys).collect();
@@ -57,35 +60,71 @@ impl Survey<'_, '_> {
         self.indent(positional, is_named.then_some(header))?;
         let values = rows.iter().flat_map(|row| (self.left..).zip(row));
         let written: BTreeSet<u32> = values.filter(|(_, value)| !value.is_null()).map(|(column, _)| column).collect();
-        let list = List { sheet: self.sheet, strings: self.strings, written: &written };
+        let columns = Area::ALL.columns;
+        let mut list = List { sheet: self.sheet, strings: self.strings, written: &written, columns };
         let table = match self.find_table(is_named.then_some(header), &written)? {
             Some(table) if !self.has_table_below(&table) && list.continues_below(&table)? => None,
             table => table,
         };
-        let mut numbers = table.as_ref().map_or(Area::ALL.rows, Table::body);
-        let mut last = list.last_taken(&numbers, table.as_ref())?;
-        if let (None, Some(footer)) = (&table, last)
-            && let Some(prepared) = list.summed_rows(footer)?.filter(|it| *it.end() > header)
-        {
-            numbers = 1..=*prepared.end();
-            last = list.last_taken(&numbers, None)?;
-            let room = (prepared.end() - last.unwrap_or(0)) as usize;
-            if rows.len() > room {
-                let count = rows.len();
-                return Err(format!(
-                    "only {room} of the {count} rows fit above the sum; insert rows in a spreadsheet program"
-                ));
+        let Some(table) = table else {
+            let right = self.sheet.extent.as_ref().map_or(self.left, |extent| *extent.columns.end());
+            list.columns = self.left..=right.max(written.last().copied().unwrap_or(0));
+            if let (true, Some(left), Some(right)) = (is_named, written.first(), written.last()) {
+                list.columns = *left..=*right;
+                list.widen(header)?;
             }
-        }
-        let model = match &table {
-            Some(table) => last.or(table.body().next_back()),
-            None => last.filter(|last| *last != header),
+            return self.place_in_list(&list, header, is_named, rows);
         };
-        let above = Position { row: last.unwrap_or(numbers.start() - 1), column: self.left };
-        let first = table.as_ref().map_or(header + 1, |table| *table.body().start());
-        let passed_sum = list.sum_up_to(above.row).filter(|sum| table.is_none() && sum.row > header);
-        let formats = self.formats(first..first.max(above.row + 1), written, table.as_ref())?;
-        Ok(Placement { rows, above, model, table, formats, passed_sum })
+
+        let body = table.body();
+        let last = list.last_taken(&body, Some(&table))?;
+        let above = Position { row: last.unwrap_or(body.start() - 1), column: self.left };
+        let formats = self.formats(*body.start()..above.row + 1, written, Some(&table))?;
+        Ok(Placement { rows, above, model: last.or(table.body().next_back()), table, formats, missing: 0 })
+    }
+
+    /// `header` is only a guess unless the rows are named.
+    fn place_in_list(
+        &self,
+        list: &List,
+        header: u32,
+        is_named: bool,
+        rows: Vec<Vec<Value>>,
+    ) -> Result<Placement, String> {
+        let count = u32::try_from(rows.len()).unwrap_or(u32::MAX);
+        let mut last = list.last_taken(&Area::ALL.rows, None)?.unwrap_or(0).max(header);
+        let mut sum = None;
+        let mut is_prepared = false;
+        if let Some(prepared) = list.summed_rows(last)?.filter(|it| *it.end() > header) {
+            last = list.last_taken(&(1..=*prepared.end()), None)?.unwrap_or(0).max(header);
+            let room = prepared.end() - last;
+            if count > room {
+                return Err(format!("only {room} of the {count} rows fit above the sum; add rows with `insertRows`"));
+            }
+            is_prepared = true;
+        } else if let Some(row) = list.closing_sum(header + 1, last)? {
+            list.require_no_section(row, last)?;
+            last = list.last_taken(&(1..=row - 1), None)?.unwrap_or(0).max(header);
+            sum = Some(row);
+        }
+
+        let notes = list.start_of_notes(header, is_named, last)?.filter(|_| sum.is_none() && !is_prepared);
+        if let Some(row) = notes {
+            last = list.last_taken(&(1..=row - 1), None)?.unwrap_or(0).max(header);
+        }
+
+        let summed_end = sum.map(|row| list.summed_end(row, last));
+        let free_end = summed_end.or(notes.map(|_| last));
+        let missing = free_end.map_or(0, |end| last.saturating_add(count).saturating_sub(end));
+        // A list without records has the empty row that its sum reads.
+        let end = last + u32::from(last == header && summed_end > Some(last));
+        let first = list.first_record(if is_named { header } else { list.top_of(last)? }, end)?;
+        let sum_row = sum.map(|row| row.saturating_add(missing));
+        let table = Table::of_list(self.index, first..=end, list.columns.clone(), sum_row);
+
+        let formats = self.formats(header + 1..last + 1, list.written.clone(), None)?;
+        let above = Position { row: last, column: self.left };
+        Ok(Placement { rows, above, model: Some(last).filter(|last| *last != header), table, formats, missing })
     }
 
     /// The number format of the last value in each of the `written` columns, or else the one that the table declares.
@@ -161,7 +200,13 @@ impl Survey<'_, '_> {
     fn names(&self, row: &Row, wanted: &[String]) -> Vec<String> {
         let right = row.cells.iter().rfind(|(_, cell)| !self.strings.is_blank(cell)).map_or(0, |(column, _)| *column);
         let value = |column| json!(row.cells.get(&column).map(|cell| self.name(cell, wanted)));
-        unique_names(&(self.left..=right).map(value).collect::<Vec<_>>())
+        let mut names = unique_names(&(self.left..=right).map(value).collect::<Vec<_>>());
+        for name in wanted {
+            if let Some(index) = position_of(&names, name).filter(|index| !wanted.contains(&names[*index])) {
+                names[index].clone_from(name);
+            }
+        }
+        names
     }
 
     /// The name in a cell of the header. A date or a truth value has several spellings, and takes the `wanted` one.

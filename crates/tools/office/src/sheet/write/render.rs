@@ -131,14 +131,16 @@ impl Renderer<'_, '_> {
         changes: impl Iterator<Item = (Position, Change)>,
     ) -> Result<String, String> {
         let element = old.map(|row| &row.element);
-        let row_style = element.filter(|row| row.flag("customFormat")).and_then(|row| row.number("s"));
         let kept = old.into_iter().flat_map(|row| &row.cells);
         let mut cells: BTreeMap<_, _> = kept.map(|(column, cell)| (*column, cell.xml().to_owned())).collect();
         for (position, change) in changes {
             let cell = old.and_then(|row| row.cells.get(&position.column));
-            let inherited = || row_style.or(self.columns.style(position.column));
-            let style = change.style.or_else(|| cell.map_or_else(inherited, |cell| cell.number("s"))).unwrap_or(0);
-            let style = change.fallback.map_or(Ok(style), |source| self.with_fallback(position, style, source))?;
+            let style = change.style.unwrap_or_else(|| self.columns.style_of_cell(old, position.column));
+            let mut style = change.fallback.map_or(Ok(style), |source| self.with_fallback(position, style, source))?;
+            if let Some((code, width)) = change.number_format {
+                style = self.styles.with_format(style, &code)?;
+                self.columns.widen(position.column, width as f64);
+            }
             let xml = self.cell(position, cell, style, change.entry).map_err(|it| format!("{position}: {it}"))?;
             cells.insert(position.column, xml);
         }

@@ -2,7 +2,9 @@
 
 mod anchors;
 mod cells;
+mod chains;
 mod linked;
+mod lists;
 mod receipt;
 mod rules;
 mod settings;
@@ -19,10 +21,10 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use self::shift::Shift;
-use super::render::Effects;
+use super::render::{self, Effects};
 use super::table::Table;
 use super::workbook::Workbook;
-use super::{change_file, stale, strings};
+use super::{append, change_file, settle, stale, strings};
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -79,14 +81,53 @@ fn run(arguments: Delete, is_insertion: bool, call: &Call) -> Result<Value, Fail
             // The rows of a table do not take the format of its header.
             let is_below_header = |table: &Table| table.header().is_some() && *table.body().start() == row;
             let tables = Table::all_on(book, sheet)?;
-            let model = if tables.iter().any(is_below_header) { row } else { row - 1 };
+            let is_first = is_insertion && lists::starts_sum(book, sheet, row)?;
+            let model = if is_first || tables.iter().any(is_below_header) { row } else { row - 1 };
             let loses_total =
                 |table: &&Table| !is_insertion && table.has_total && (row..row + count).contains(table.area.rows.end());
             let lost_totals = tables.iter().filter(loses_total).map(|table| table.name.to_lowercase()).collect();
-            apply(book, &Shift { sheets, sheet, row, count, is_insertion, model, break_references, lost_totals })?;
+            let shift = Shift { sheets, sheet, row, count, is_insertion, model, break_references, lost_totals };
+            if is_insertion { insert_records(book, &shift, is_first)? } else { apply(book, &shift)? }
         }
         Ok(json!({"path": path, "sheet": book.sheets[sheet].name, "row": row, "count": count}))
     })
+}
+
+/// Inserts empty rows in the format of the row above, for a caller that fills them.
+pub(super) fn make_room(book: &mut Workbook, sheet: usize, row: u32, count: u32) -> Result<(), String> {
+    let shift = Shift {
+        sheets: book.sheet_names(),
+        sheet,
+        row,
+        count,
+        is_insertion: true,
+        model: row - 1,
+        break_references: false,
+        lost_totals: Vec::new(),
+    };
+    apply(book, &shift)
+}
+
+/// Inserts rows that become records of the list around them, or its first ones.
+fn insert_records(book: &mut Workbook, shift: &Shift, is_first: bool) -> Result<(), String> {
+    let summed = lists::summed_above(book, shift)?;
+    let chains = chains::cut_columns(book, shift)?;
+    apply(book, shift)?;
+
+    let mut effects = Effects::default();
+    if is_first {
+        lists::extend_upwards(book, shift)?;
+        effects.changed.push(Area { rows: shift.span(), ..Area::ALL });
+    }
+    let mut changes = lists::column_formulas(book, shift, is_first)?;
+    chains::mend(book, shift, &chains, &mut changes)?;
+    match summed {
+        Some(list) => append::extend(book, &list, shift.count, &mut changes, &mut effects)?,
+        None if changes.cells.is_empty() && !is_first => return Ok(()),
+        None => {}
+    }
+    render::save(book, shift.sheet, changes, &mut effects)?;
+    settle(book, shift.sheet, effects)
 }
 
 fn apply(book: &mut Workbook, shift: &Shift) -> Result<(), String> {

@@ -79,7 +79,7 @@ pub(super) fn affected_cells(
     Ok(cells)
 }
 
-fn all_tables(book: &Workbook) -> Result<Vec<Table>, String> {
+pub(super) fn all_tables(book: &Workbook) -> Result<Vec<Table>, String> {
     let tables = book.grids().into_iter().map(|(index, _)| Table::all_on(book, index));
     Ok(tables.collect::<Result<Vec<_>, _>>()?.concat())
 }

@@ -26,6 +26,8 @@ impl Stretch<'_> {
         let (rows, last) = (self.reference.area().rows, *self.table.body().end());
         if self.is_beside_table() || self.is_relative_rule() {
             Some(rows)
+        } else if (last + 1..last + count).contains(rows.end()) && self.has_spare_rows() {
+            self.has_room.then_some(*rows.start()..=last + count)
         } else if *rows.end() != last {
             self.rows_with_total(count)
         } else if self.site.role == Role::Scope {
@@ -43,6 +45,11 @@ impl Stretch<'_> {
         let rows = self.reference.area().rows;
         let is_first = self.reference.has_fixed_start() && self.row().is_some_and(|row| rows == (row..=row));
         !self.reference.has_fixed_end() && (self.is_repeated() || is_first)
+    }
+
+    /// Whether a reference that ends below the last row is meant for all records, also for future ones.
+    fn has_spare_rows(&self) -> bool {
+        !self.table.has_total && self.site.role != Role::Single && self.has_all_rows() && !self.is_running()
     }
 
     /// Whether a reference that ends in the last row does so by intent.
@@ -106,7 +113,8 @@ impl Stretch<'_> {
     }
 
     fn is_in_total_row(&self) -> bool {
-        self.row_in_table().is_some_and(|row| row > *self.table.body().end())
+        let is_below_list = self.table.sum_row.is_some() && self.row() >= self.table.sum_row;
+        is_below_list || self.row_in_table().is_some_and(|row| row > *self.table.body().end())
     }
 
     /// The row of its formula, if that is on the sheet of the table.

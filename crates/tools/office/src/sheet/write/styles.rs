@@ -8,6 +8,8 @@ use crate::ooxml::xml::{Element, Patch};
 
 /// The number format of a cell that has none.
 const GENERAL: u32 = 0;
+/// The number format of a cell that keeps digits as text.
+const TEXT: u32 = 49;
 /// Lower numbers are reserved for built-in number formats.
 const FIRST_CUSTOM_FORMAT: u32 = 164;
 
@@ -54,6 +56,20 @@ impl<'a> Styles<'a> {
         let is_time = |code: &String| symbols(code).contains(":m") || symbols(code).contains(":s");
         self.codes.get(&format).map_or(matches!(format, 18..=21 | 32..=35 | 45..=47), is_time)
             && !self.shows_date(style)
+    }
+
+    /// Whether a style has a format for amounts, such as `0.00`.
+    pub(super) fn shows_number(&self, style: usize) -> bool {
+        let format = self.format_of(style);
+        let has_digits = |code: &String| symbols(code).contains(['0', '#']);
+        self.codes.get(&format).map_or(matches!(format, 1..=13 | 37..=44 | 48), has_digits)
+            && !self.shows_date(style)
+            && !self.shows_time(style)
+    }
+
+    pub(super) fn shows_text(&self, style: usize) -> bool {
+        let format = self.format_of(style);
+        self.codes.get(&format).map_or(format == TEXT, |code| code == "@")
     }
 
     /// A style that differs from `style` only in its number format.

@@ -5,7 +5,6 @@ use std::ops::RangeInclusive;
 
 use fleet_tables::area::{Area, Position};
 use fleet_tables::book::damaged;
-use fleet_tool_server::{Warning, WarningKind};
 
 use super::changes::{Changes, Entry};
 use super::content::Content;
@@ -22,6 +21,7 @@ const NAME_CHARACTERS_MAX: usize = 255;
 
 #[derive(Clone)]
 pub(super) struct Table {
+    /// Empty for a plain list.
     pub(super) part: String,
     pub(super) sheet: usize,
     pub(super) name: String,
@@ -29,10 +29,12 @@ pub(super) struct Table {
     pub(super) area: Area,
     has_header: bool,
     pub(super) has_total: bool,
+    /// The first row of the sums below a plain list. It is beyond the rows that the list gains.
+    pub(super) sum_row: Option<u32>,
     pub(super) columns: Vec<Column>,
 }
 
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(super) struct Column {
     pub(super) name: String,
     /// The formula for new rows as it would be in the first row, and whether it is an array formula.
@@ -74,8 +76,32 @@ impl Table {
             name: root.attribute("displayName").unwrap_or_default().into_owned(),
             has_header: root.number("headerRowCount") != Some(0_u32),
             has_total,
+            sum_row: None,
             columns: root.items("tableColumns").iter().map(column).collect(),
         })
+    }
+
+    /// The records of a plain list, which grows by the rules of a table.
+    pub(super) fn of_list(
+        sheet: usize,
+        rows: RangeInclusive<u32>,
+        columns: RangeInclusive<u32>,
+        sum_row: Option<u32>,
+    ) -> Self {
+        Self {
+            part: String::new(),
+            sheet,
+            name: String::new(),
+            columns: columns.clone().map(|_| Column::default()).collect(),
+            area: Area { rows, columns },
+            has_header: false,
+            has_total: false,
+            sum_row,
+        }
+    }
+
+    pub(super) fn is_list(&self) -> bool {
+        self.part.is_empty()
     }
 
     pub(super) fn header(&self) -> Option<Area> {
@@ -106,20 +132,6 @@ impl Table {
         })
     }
 
-    /// The warning about `changes` that look like a further row.
-    fn missed_row(&self, changes: &Changes) -> Option<Warning> {
-        let row = self.area.rows.end() + 1;
-        let has_value = |position: &Position| {
-            changes.entry(*position).is_some_and(|entry| !matches!(entry, Entry::Content(Content::Blank)))
-        };
-        let first = self.area.columns.clone().map(|column| Position { row, column }).find(has_value)?;
-        let text = format!(
-            "row {row} is below the table `{}`, so its formulas leave it out; use `append`, with `clear` to replace its rows",
-            self.name
-        );
-        Some(WarningKind::Incomplete.warning(text).at(first.to_string()))
-    }
-
     /// The names of the columns after `changes`. A header contains only text, so numbers become text.
     fn new_names(&self, changes: &mut Changes) -> Result<Vec<String>, String> {
         let mut names: Vec<_> = self.columns.iter().map(|column| column.name.clone()).collect();
@@ -127,7 +139,7 @@ impl Table {
             let position = Position { row: *self.area.rows.start(), column };
             *name = match changes.entry(position) {
                 None => continue,
-                Some(Entry::Content(Content::Text(text))) => text.clone(),
+                Some(Entry::Content(Content::Text(text)) | Entry::Label(text)) => text.clone(),
                 Some(Entry::Content(Content::Number(number))) => number.to_string(),
                 Some(_) => String::new(),
             };
@@ -156,7 +168,6 @@ pub(super) fn follow_cells(
 ) -> Result<Vec<LostColumn>, String> {
     let mut lost = Vec::new();
     for table in Table::all_on(book, sheet)? {
-        changes.warnings.extend(table.missed_row(changes));
         let names = table.new_names(changes)?;
         let lowercase: HashSet<_> = names.iter().map(|name| name.to_lowercase()).collect();
         let gone = table.columns.iter().filter(|column| !lowercase.contains(&column.name.to_lowercase()));
@@ -168,12 +179,13 @@ pub(super) fn follow_cells(
             let columns = root.items("tableColumns").iter().zip(&table.columns).zip(&names);
             for (column, ((element, old), name)) in table.area.columns.clone().zip(columns) {
                 let total = match changes.entry(Position { row: *table.area.rows.end(), column }) {
-                    Some(Entry::Content(content)) => Some(content),
-                    _ => effects.is_cleared.then_some(&Content::Blank),
+                    Some(Entry::Content(content)) => Some(content.clone()),
+                    Some(Entry::Label(text)) => Some(Content::Text(text.clone())),
+                    _ => effects.is_cleared.then_some(Content::Blank),
                 };
                 let renamed = || element.tag().with("name", attribute_text(name));
                 match total.filter(|_| table.has_total) {
-                    Some(content) => set_total(element, renamed(), content, patch),
+                    Some(content) => set_total(element, renamed(), &content, patch),
                     None if old.name != *name => patch.set_tag(element, &renamed()),
                     None => {}
                 }

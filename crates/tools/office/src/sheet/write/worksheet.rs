@@ -154,6 +154,12 @@ pub(super) fn stream<'a>(
     })
 }
 
+/// Whether a cell holds a number or a date that is no result of a formula.
+pub(super) fn is_number(cell: &Element) -> bool {
+    let has_value = cell.child("v").is_some_and(|value| !value.inner_xml().is_empty());
+    has_value && cell.child("f").is_none() && cell.attribute("t").is_none_or(|kind| kind == "n")
+}
+
 /// The area in the attribute `ref`.
 pub(super) fn area_of(element: &Element) -> Option<Area> {
     Reference::parse(&element.attribute("ref")?).map(Reference::area)

@@ -8,7 +8,7 @@ use read_fonts::tables::cmap::CmapIterLimits;
 use read_fonts::{FontRef, TableProvider};
 
 use super::unicode::UnicodeTable;
-use super::{Character, DAMAGED_TABLE, text_or_unknown};
+use super::{Character, text_or_unknown};
 use crate::node::Node;
 
 /// Most brackets of dictionaries in an encoding. The parser recurses for each, and a stack overflow ends the process.
@@ -57,19 +57,16 @@ impl Composite {
         let code = |length: usize| codes[..length].iter().fold(0, |code, byte| code << 8 | u32::from(*byte));
         let with_length = |length| Some((self.encoding.as_ref()?.lookup_cid_code(code(length), length as u8)?, length));
         let (cid, length) = (1..=codes.len().min(4)).find_map(with_length).unwrap_or((0, codes.len().min(2)));
-        let text = self
-            .unicode
-            .text(code(length))
-            .or_else(|| self.collection_text(cid))
-            .or_else(|| self.program.get(&cid).map(char::to_string));
+        let has_cid = self.encoding.is_some() && !self.unicode.is_damaged;
+        let by_cid = || self.collection_text(cid).or_else(|| self.program.get(&cid).map(char::to_string));
+        let text = self.unicode.text(code(length)).or_else(|| by_cid().filter(|_| has_cid));
         let width = match self.widths.range(..=cid).next_back() {
             _ if self.is_vertical => 1000.0,
             Some((_, (last, width))) if cid <= *last => *width,
             _ => self.default_width,
         };
         let is_word_separator = codes[..length] == *b" ";
-        let doubt = (self.unicode.is_damaged || self.encoding.is_none()).then_some(DAMAGED_TABLE);
-        (Character { text: text_or_unknown(text), width: width / 1000.0, is_word_separator, doubt }, length)
+        (Character { text: text_or_unknown(text), width: width / 1000.0, is_word_separator }, length)
     }
 
     fn collection_text(&self, cid: u32) -> Option<String> {

@@ -10,16 +10,13 @@ use read_fonts::ps::type1::Type1Font;
 
 use super::standard::Standard;
 use super::unicode::UnicodeTable;
-use super::{Character, DAMAGED_TABLE, named, text_or_unknown};
+use super::{Character, named, text_or_unknown};
 use crate::node::Node;
 
 /// The flag of a font that has an encoding of its own.
 const SYMBOLIC: u32 = 3;
 /// A font that uses more of the 32 codes before the space has numbered its glyphs in the order of their first use.
 const CONTROL_CODES_MAX: usize = 28;
-/// From this code on, Western fonts have the letters of Latin-1. Fonts for other languages have different ones.
-const FIRST_ACCENTED_CODE: u8 = 0xc0;
-const GUESSED_LETTERS: &str = "a font does not name its letters, so they were read as Western European ones";
 
 /// The text for each code.
 type Table = Vec<Option<String>>;
@@ -41,12 +38,11 @@ impl Simple {
         let first = font.get("FirstChar").number().unwrap_or_default() as usize;
         let missing_width = font.get("FontDescriptor").get("MissingWidth").number().unwrap_or_default();
         let character = |(code, base): (u8, Option<String>)| {
-            let mut doubt = unicode.is_damaged.then_some(DAMAGED_TABLE);
             let text = unicode.text(code.into()).or_else(|| match differences.get(&code) {
+                _ if unicode.is_damaged => None,
+                // Beyond ASCII, the letters depend on the language of the font.
                 Some(name) if keeps_codes && is_named_after(code, name) => {
-                    let is_guessed = code >= FIRST_ACCENTED_CODE;
-                    doubt = doubt.or(is_guessed.then_some(GUESSED_LETTERS));
-                    (is_guessed || (b' '..=b'~').contains(&code)).then(|| char::from(code).into())
+                    (b' '..=b'~').contains(&code).then(|| char::from(code).into())
                 }
                 Some(name) => named(name),
                 None => base,
@@ -58,7 +54,7 @@ impl Simple {
             };
             // A space is often absent from a subset of a font.
             let text = text.or_else(|| (code == b' ' && !differences.contains_key(&code)).then(|| " ".to_owned()));
-            Character { text: text_or_unknown(text), width: width * unit, is_word_separator: code == b' ', doubt }
+            Character { text: text_or_unknown(text), width: width * unit, is_word_separator: code == b' ' }
         };
         let characters: Vec<_> = (0..=u8::MAX).zip(base).map(character).collect();
         Self { em: if is_type3 { estimate_em(&characters) } else { 1.0 }, characters }

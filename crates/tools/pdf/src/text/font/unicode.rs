@@ -16,7 +16,7 @@ use crate::node::Node;
 pub(super) struct UnicodeTable {
     /// By their first code. They do not overlap.
     ranges: BTreeMap<u32, Range>,
-    /// Whether entries may be lost or wrong.
+    /// Whether entries are lost. The encoding of the font then does not tell the other characters.
     pub(super) is_damaged: bool,
 }
 
@@ -37,11 +37,11 @@ impl UnicodeTable {
         if stream.object.as_stream().is_err() {
             return Self::default();
         }
-        let Ok(data) = stream.unverified_data() else { return Self { is_damaged: true, ..Self::default() } };
-        let source = String::from_utf8_lossy(&data.bytes);
+        let Ok(data) = stream.data() else { return Self { is_damaged: true, ..Self::default() } };
+        let source = String::from_utf8_lossy(&data);
         let lines = source.split(['\r', '\n']).map(|line| line.split_once('%').map_or(line, |(code, _comment)| code));
         let source = lines.collect::<Vec<_>>().join("\n");
-        let mut table = Self { is_damaged: data.has_wrong_checksum, ..Self::default() };
+        let mut table = Self::default();
         for section in source.split("beginbf").skip(1) {
             table.is_damaged |= table.add_section(section).is_none();
         }

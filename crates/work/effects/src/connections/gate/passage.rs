@@ -24,7 +24,7 @@ pub(crate) struct Passage<'a> {
     job: JobId,
     name: String,
     ticket: Ticket,
-    /// The end of its patience.
+    /// When it stops waiting.
     gives_up_at: Timestamp,
     /// Whether it must ask before it sends.
     is_gated: bool,
@@ -34,17 +34,17 @@ pub(crate) struct Passage<'a> {
 }
 
 impl<'a> Passage<'a> {
-    /// A call through `opened` that must end by `deadline`. Without one, it may wait for `default_patience`.
-    pub(crate) fn new(opened: &Opened<'a>, deadline: Option<Timestamp>, default_patience: Duration) -> Self {
+    /// A call through `opened` that must end by `deadline`. Without one, it may wait for `default_wait_max`.
+    pub(crate) fn new(opened: &Opened<'a>, deadline: Option<Timestamp>, default_wait_max: Duration) -> Self {
         let now = site_clock().now();
         let time_left = deadline.map(|deadline| deadline.saturating_since(now));
-        let patience = time_left.map_or(default_patience, |left| left - MARGIN_MAX.min(left / 4));
+        let wait_max = time_left.map_or(default_wait_max, |left| left - MARGIN_MAX.min(left / 4));
         Self {
             source: opened.source,
             job: opened.job,
             name: opened.connection.name.clone(),
             ticket: Ticket { since_ms: now.0, number: uuid::Uuid::new_v4().as_u64_pair().1 },
-            gives_up_at: now.saturating_add(patience),
+            gives_up_at: now.saturating_add(wait_max),
             is_gated: opened.connection.has_gate,
             is_in_line: false,
             throttles: 0,
@@ -55,12 +55,12 @@ impl<'a> Passage<'a> {
     pub(crate) async fn enter(&mut self) -> Result<(), ErrorObject> {
         while self.is_gated {
             self.is_in_line = true;
-            let Ok(admission) = tokio::time::timeout(self.patience(), self.tell(GateStep::Enter)).await else {
+            let Ok(admission) = tokio::time::timeout(self.wait_left(), self.tell(GateStep::Enter)).await else {
                 return Err(self.busy());
             };
             match admission.map_err(|error| unserved("connection", &self.name, &error))? {
                 Admission::Granted => break,
-                Admission::Wait(pause) if pause >= self.patience() => return Err(self.busy()),
+                Admission::Wait(pause) if pause >= self.wait_left() => return Err(self.busy()),
                 Admission::Wait(_) => {}
             }
         }
@@ -92,7 +92,7 @@ impl<'a> Passage<'a> {
         self.is_in_line = true;
 
         self.is_gated = matches!(self.tell(GateStep::Throttled(pause)).await, Ok(Admission::Wait(_)));
-        let has_time = pause < self.patience();
+        let has_time = pause < self.wait_left();
         // Without a leader, the call keeps the pause by itself.
         if has_time && !self.is_gated {
             tokio::time::sleep(pause).await;
@@ -111,7 +111,7 @@ impl<'a> Passage<'a> {
         self.source.pass_gate(self.job, &self.name, self.ticket, step).await
     }
 
-    fn patience(&self) -> Duration {
+    fn wait_left(&self) -> Duration {
         self.gives_up_at.saturating_since(site_clock().now())
     }
 

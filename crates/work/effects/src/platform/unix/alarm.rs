@@ -18,11 +18,11 @@ use tokio::sync::Notify;
 /// runtime's timers stop while the machine is suspended.
 #[derive(Debug)]
 pub(crate) struct Alarm {
-    shared: Arc<Shared>,
+    shared: Arc<AlarmTimer>,
 }
 
 #[derive(Debug)]
-struct Shared {
+struct AlarmTimer {
     timer: OwnedFd,
     bell: Notify,
     dropped: AtomicBool,
@@ -32,7 +32,7 @@ impl Alarm {
     /// An alarm that fires at `due`.
     pub(crate) fn at(due: BootInstant) -> io::Result<Self> {
         let timer = timerfd_create(TimerfdClockId::Boottime, TimerfdFlags::CLOEXEC)?;
-        let shared = Arc::new(Shared { timer, bell: Notify::new(), dropped: AtomicBool::new(false) });
+        let shared = Arc::new(AlarmTimer { timer, bell: Notify::new(), dropped: AtomicBool::new(false) });
         let alarm = Self { shared: shared.clone() };
         alarm.set(due)?;
         std::thread::Builder::new().name("alarm".to_owned()).stack_size(64 * 1024).spawn(move || shared.wait())?;
@@ -56,7 +56,7 @@ impl Alarm {
     }
 }
 
-impl Shared {
+impl AlarmTimer {
     fn wait(&self) {
         while !self.dropped.load(Ordering::Acquire) {
             match rustix::io::read(&self.timer, &mut [0_u8; 8]) {

@@ -13,10 +13,10 @@ use tokio::sync::Notify;
 /// The most bytes that wait between a thread and its user.
 const BUFFER_BYTES: usize = 64 * 1024;
 /// How long [`read_now`] waits for the thread. The wait is that long only if an unknown process keeps the pipe open.
-const LAST_READ_PATIENCE: Duration = Duration::from_secs(10);
+const LAST_READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Default)]
-struct Shared {
+struct PipeBuffer {
     buffer: Mutex<Buffer>,
     /// Both tell of a change of the buffer: one to a thread, and one to a task.
     changed: Condvar,
@@ -30,7 +30,7 @@ struct Buffer {
     is_closed: bool,
 }
 
-impl Shared {
+impl PipeBuffer {
     fn serve(work: impl FnOnce(&Self) + Send + 'static) -> io::Result<Arc<Self>> {
         let shared = Arc::new(Self::default());
         let of_thread = shared.clone();
@@ -73,11 +73,11 @@ impl Shared {
 
 /// The reading end of a pipe.
 #[derive(Debug)]
-pub(crate) struct Receiver(Arc<Shared>);
+pub(crate) struct Receiver(Arc<PipeBuffer>);
 
 impl Receiver {
     pub(super) fn of(mut pipe: impl Read + Send + 'static) -> io::Result<Self> {
-        let read = move |shared: &Shared| {
+        let read = move |shared: &PipeBuffer| {
             let mut bytes = vec![0; BUFFER_BYTES];
             while shared.block_until(true)
                 && let Ok(count @ 1..) = pipe.read(&mut bytes)
@@ -85,7 +85,7 @@ impl Receiver {
                 shared.change(|buffer| buffer.bytes.extend(&bytes[..count]));
             }
         };
-        Shared::serve(read).map(Self)
+        PipeBuffer::serve(read).map(Self)
     }
 
     pub(crate) async fn readable(&self) -> io::Result<()> {
@@ -110,17 +110,17 @@ impl Drop for Receiver {
 /// Reads from a pipe whose writers have exited, also what its thread has not seen yet.
 pub(crate) fn read_now(pipe: &Receiver, bytes: &mut [u8]) -> io::Result<usize> {
     let is_awaited = |buffer: &mut Buffer| buffer.bytes.is_empty() && !buffer.is_closed;
-    pipe.0.changed.wait_while_for(&mut pipe.0.buffer.lock(), is_awaited, LAST_READ_PATIENCE);
+    pipe.0.changed.wait_while_for(&mut pipe.0.buffer.lock(), is_awaited, LAST_READ_TIMEOUT);
     pipe.try_read(bytes)
 }
 
 /// The writing end of a pipe. After it is dropped, the thread writes the rest, and closes the pipe.
 #[derive(Debug)]
-pub(crate) struct Sender(Arc<Shared>);
+pub(crate) struct Sender(Arc<PipeBuffer>);
 
 impl Sender {
     pub(super) fn of(mut pipe: impl Write + Send + 'static) -> io::Result<Self> {
-        let write = move |shared: &Shared| {
+        let write = move |shared: &PipeBuffer| {
             while shared.block_until(false) {
                 // The bytes stay in the buffer until they are written.
                 let bytes = Vec::from(shared.buffer.lock().bytes.clone());
@@ -130,7 +130,7 @@ impl Sender {
                 shared.change(|buffer| buffer.bytes.clear());
             }
         };
-        Shared::serve(write).map(Self)
+        PipeBuffer::serve(write).map(Self)
     }
 
     pub(crate) async fn writable(&self) -> io::Result<()> {

@@ -2,12 +2,13 @@
 
 use fleet_batch::{Batch, Entry, Items, Layout, Options, Preview, Schema, unchecked};
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::Workflow;
+use fleet_operations::workflow_names::without_version;
+use fleet_operations::workflows::views::Workflow;
 use fleet_operations::{Calls, queues, workflows};
 use fleet_protocol::row_digests::Sampler;
 use serde_json::Value;
 
-use super::draft::{Draft, WORKFLOW};
+use super::draft::{RowsForm, WORKFLOW};
 use super::existing::Existing;
 use crate::heavy;
 use crate::parts::text;
@@ -41,17 +42,18 @@ pub(super) struct Checked {
 }
 
 /// The next step begins after the line `added_until`.
-pub(super) async fn check(visit: &Visit, draft: &Draft, added_until: u64) -> Result<Checked, Error> {
+pub(super) async fn check(visit: &Visit, draft: &RowsForm, added_until: u64) -> Result<Checked, Error> {
     let data = draft.data()?;
     let options = draft.options()?;
     let source = schema_source(visit, draft).await?;
     heavy::run(move || {
         let (name, schema) = match source {
             SchemaSource::Workflow(found) => {
-                let name = workflows::without_version(&found.workflow).to_owned();
-                (Some(name), Schema::of_workflow(found.file.unwrap_or_default().as_bytes()))
+                let name = without_version(&found.workflow).to_owned();
+                (Some(name), Schema::of_workflow(found.file.unwrap_or_default().as_bytes()).map_err(String::from))
             }
-            SchemaSource::Queue(found) => (None, found.and_then(|found| found.map(Schema::of_document).transpose())),
+            SchemaSource::Queue(Ok(found)) => (None, found.map(Schema::of_document).transpose().map_err(String::from)),
+            SchemaSource::Queue(Err(reason)) => (None, Err(reason.to_string())),
         };
         let mut checked = read(&data, &options, schema.as_ref().ok().and_then(Option::as_ref), added_until)?;
         checked.warnings.extend(schema.err().map(|reason| unchecked(&reason)));
@@ -64,10 +66,10 @@ pub(super) async fn check(visit: &Visit, draft: &Draft, added_until: u64) -> Res
 enum SchemaSource {
     Workflow(Box<Workflow>),
     /// The result of [`queues::item_schema`].
-    Queue(Result<Option<Value>, String>),
+    Queue(Result<Option<Value>, queues::NoItemSchema>),
 }
 
-async fn schema_source(visit: &Visit, draft: &Draft) -> Result<SchemaSource, Error> {
+async fn schema_source(visit: &Visit, draft: &RowsForm) -> Result<SchemaSource, Error> {
     match workflow_of(visit, draft).await {
         Err(error) if error.kind == ErrorKind::PermissionDenied && draft.setting(WORKFLOW).is_none() => {
             let calls = visit.selected_site().into_iter().try_fold(visit.calls().clone(), Calls::at_site)?;
@@ -79,7 +81,7 @@ async fn schema_source(visit: &Visit, draft: &Draft) -> Result<SchemaSource, Err
 }
 
 /// The workflow that the items will run.
-async fn workflow_of(visit: &Visit, draft: &Draft) -> Result<Workflow, Error> {
+async fn workflow_of(visit: &Visit, draft: &RowsForm) -> Result<Workflow, Error> {
     let workflow = match draft.setting(WORKFLOW) {
         Some(given) => Some(given),
         None => {

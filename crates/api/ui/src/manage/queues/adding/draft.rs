@@ -69,14 +69,14 @@ impl Intent {
 }
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Draft {
+pub(super) struct RowsForm {
     filled: Filled,
     intent: Intent,
     /// Whether the visitor wanted to add data that differs from the preview.
     pub(super) is_outdated: bool,
 }
 
-impl Draft {
+impl RowsForm {
     pub(super) fn new(mut filled: Filled) -> Self {
         // Browsers send each line break of a field as CRLF.
         filled.entry(TEXT.to_owned()).and_modify(|text| *text = text.replace("\r\n", "\n"));
@@ -188,11 +188,11 @@ mod tests {
 
     #[test]
     fn only_previewed_data_is_added() {
-        let post = |earlier: &Draft, changes: &[(&str, &str)]| {
+        let post = |earlier: &RowsForm, changes: &[(&str, &str)]| {
             let changes = changes.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned()));
-            Draft::new(earlier.filled.clone().into_iter().chain(changes).collect())
+            RowsForm::new(earlier.filled.clone().into_iter().chain(changes).collect())
         };
-        let previewed = post(&Draft::default(), &[(TEXT, "a\r\n1"), (INTENT, ADD)]);
+        let previewed = post(&RowsForm::default(), &[(TEXT, "a\r\n1"), (INTENT, ADD)]);
         assert_eq!(previewed.intent(), Intent::Preview);
         let same = post(&previewed, &[(INTENT, ADD)]);
         assert_eq!((same.intent(), same.key()), (Intent::Add, previewed.key()));

@@ -7,7 +7,7 @@ use maud::{Html, html};
 use serde_json::Value;
 
 use super::checking::{Checked, USE_COMMAND};
-use super::draft::{self, Draft, INTENT, LABELS};
+use super::draft::{self, INTENT, LABELS, RowsForm};
 use super::existing::Existing;
 use super::queue_page;
 use crate::page::Page;
@@ -22,7 +22,7 @@ const TEXT_BYTES_MAX: usize = GRPC_MESSAGE_BYTES_MAX - 64 * 1024;
 const COLUMNS_MAX: usize = 50;
 
 /// `checked` is `None` until the visitor has given data.
-pub(super) fn page(visit: &Visit, draft: &Draft, checked: Option<&Result<Checked, Error>>) -> Page {
+pub(super) fn page(visit: &Visit, draft: &RowsForm, checked: Option<&Result<Checked, Error>>) -> Page {
     let title = format!("Add jobs to {}", visit.segment("name"));
     let columns = checked.and_then(|checked| checked.as_ref().ok()).map(columns).unwrap_or_default();
     let error = checked.and_then(|checked| checked.as_ref().err());
@@ -60,7 +60,7 @@ fn columns(checked: &Checked) -> Vec<&str> {
         .collect()
 }
 
-fn fields(draft: &Draft, columns: &[&str], has_preview: bool, has_error: bool) -> Html {
+fn fields(draft: &RowsForm, columns: &[&str], has_preview: bool, has_error: bool) -> Html {
     let chosen = Some(draft.field(draft::REFERENCE)).filter(|chosen| !chosen.is_empty() && !columns.contains(chosen));
     let references: Vec<_> =
         [("", "None")].into_iter().chain(columns.iter().copied().chain(chosen).map(|name| (name, name))).collect();
@@ -96,7 +96,7 @@ fn fields(draft: &Draft, columns: &[&str], has_preview: bool, has_error: bool) -
     }
 }
 
-fn more_fields(draft: &Draft) -> Html {
+fn more_fields(draft: &RowsForm) -> Html {
     let detected = ("", "Detected");
     let separators = [detected, (",", "Comma"), (";", "Semicolon"), ("tab", "Tab"), ("|", "Vertical bar")];
     html! {
@@ -107,18 +107,18 @@ fn more_fields(draft: &Draft) -> Html {
         (choice(draft, draft::DECIMAL, LABELS.decimal, &[detected, (".", "Point: 1,234.5"), (",", "Comma: 1.234,5")]))
         (choice(draft, draft::DATE_ORDER, LABELS.date_order, &[detected, ("dmy", "Day first: 31/03/2025"), ("mdy", "Month first: 03/31/2025")]))
         @if draft.has_file() {
-            (input(draft, draft::ENCODING, LABELS.encoding, "Detected, or such as windows-1252"))
+            (input(draft, draft::ENCODING, LABELS.encoding, "UTF-8, or such as windows-1252"))
             (input(draft, draft::SHEET, LABELS.sheet, "The first visible one"))
         }
     }
 }
 
-fn input(draft: &Draft, name: &str, label: &str, placeholder: &str) -> Html {
+fn input(draft: &RowsForm, name: &str, label: &str, placeholder: &str) -> Html {
     html! { label.field { (label) input name=(name) value=(draft.field(name)) placeholder=(placeholder); } }
 }
 
 /// `options` are values and their labels.
-fn choice(draft: &Draft, name: &str, label: &str, options: &[(&str, &str)]) -> Html {
+fn choice(draft: &RowsForm, name: &str, label: &str, options: &[(&str, &str)]) -> Html {
     html! {
         div.field {
             label for={ "adding-" (name) } { (label) }
@@ -131,7 +131,7 @@ fn choice(draft: &Draft, name: &str, label: &str, options: &[(&str, &str)]) -> H
     }
 }
 
-fn result(draft: &Draft, checked: &Checked, columns: &[&str]) -> Html {
+fn result(draft: &RowsForm, checked: &Checked, columns: &[&str]) -> Html {
     let Checked { layout, preview, warnings, existing, .. } = checked;
     let (unit, valid, total) = (text::capital(layout.unit), preview.valid, preview.valid + preview.refused);
     let origin = if draft.has_file() {

@@ -1,7 +1,7 @@
 //! Finds the items of a preview that the queue has already, by their references.
 
-use fleet_operations::filter::Conditions;
 use fleet_operations::input::Text;
+use fleet_operations::jobs::filter::Conditions;
 use fleet_operations::jobs::{LIST, Page};
 use futures_util::future::join_all;
 

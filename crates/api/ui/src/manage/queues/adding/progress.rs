@@ -3,13 +3,12 @@
 use std::collections::BTreeMap;
 
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::queue::AddedJob;
-use fleet_operations::views::states::JobState;
-use fleet_operations::views::{AddedJobs, Queue};
+use fleet_operations::jobs::states::JobState;
+use fleet_operations::queues::views::{AddedJob, AddedJobs, Queue};
 use fleet_protocol::row_digests::FILE_AGAIN;
 use maud::{Html, html};
 
-use super::draft::{AGAIN, Draft, KEEP, REPLACE_FAILED};
+use super::draft::{AGAIN, KEEP, REPLACE_FAILED, RowsForm};
 use super::queue_page;
 use crate::address::Address;
 use crate::page::Page;
@@ -88,7 +87,7 @@ impl Tally {
 }
 
 /// The page after a step. The script continues with the next one, unless the visitor has something to read.
-pub(super) fn page(visit: &Visit, draft: &Draft, tally: &Tally, stop: &Stop) -> Page {
+pub(super) fn page(visit: &Visit, draft: &RowsForm, tally: &Tally, stop: &Stop) -> Page {
     let title = format!("Add jobs to {}", visit.segment("name"));
     let reasons = html! {
         ul { @for job in stop.refused.iter().take(REASONS_MAX) {
@@ -122,7 +121,7 @@ pub(super) fn page(visit: &Visit, draft: &Draft, tally: &Tally, stop: &Stop) -> 
 }
 
 /// The buttons that send the data once more, so that the `refused` items continue their failed jobs.
-fn remedies(visit: &Visit, draft: &Draft, refused: &[AddedJob]) -> Html {
+fn remedies(visit: &Visit, draft: &RowsForm, refused: &[AddedJob]) -> Html {
     let is_replaceable = refused.iter().any(|job| job.differs && job.failed);
     let choices: BTreeMap<&str, bool> =
         refused.iter().flat_map(|job| &job.choices).map(|choice| (choice.id.as_str(), choice.keep.is_some())).collect();

@@ -2,8 +2,7 @@
 
 use fleet_batch::Refusal;
 use fleet_core::ErrorKind;
-use fleet_operations::views::AddedJobs;
-use fleet_operations::views::queue::AddedJob;
+use fleet_operations::queues::views::{AddedJob, AddedJobs};
 
 use crate::error::Failure;
 use crate::render::{self, Format};
@@ -112,7 +111,7 @@ mod tests {
 
     #[test]
     fn report_counts_every_item_and_keeps_few() {
-        let added = || AddedJob { job_id: fleet_operations::views::job_id(&[1; 16]), ..AddedJob::default() };
+        let added = || AddedJob { job_id: fleet_protocol::text::job_id(&[1; 16]), ..AddedJob::default() };
         let refused = |line| AddedJob { line, error: Some("not JSON".to_owned()), ..AddedJob::default() };
         let mut report = Report::default();
         report.add(added());

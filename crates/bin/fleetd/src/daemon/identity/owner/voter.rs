@@ -5,15 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, Timestamp};
+use fleet_model::members;
+use fleet_model::members::record::NodeStanding;
 use fleet_protocol::api_key::Allowed;
 use fleet_protocol::roles::{Rights, Role};
 use fleet_protocol::validity::REVIVAL;
 use fleet_site_access::keeper::{TrustKeeper, sealed_for};
 use fleet_site_access::read_failed;
 use fleet_sites::vouching::AuthoritySignatures;
-use fleet_store::StateReader;
-use fleet_store::record::{NodeStanding, Payload};
-use fleet_store::state::members;
+use fleet_store::{Payload, StateReader};
 use fleet_trust::api_key;
 use fleet_trust::authority::{Authority, site_end_advice};
 use fleet_trust::identity::Identity;

@@ -12,6 +12,7 @@ use ironcalc_base::expressions::types::CellReferenceRC;
 use ironcalc_base::types::{Cell, FormulaValue, Row, SpillValue};
 
 use super::corrections::{Corrections, swap_breaks};
+use super::day_order;
 use super::expand::Expander;
 use super::functions::hides_errors;
 use super::results::{Cells, Saved};
@@ -36,6 +37,8 @@ pub(super) struct Outcome {
     pub(super) refused: Vec<(usize, Area)>,
     /// Some of these cells, each with its cause and a semicolon.
     pub(super) causes: String,
+    /// Whether a text may be a date whose day and month can be swapped.
+    pub(super) has_ambiguous_date: bool,
 }
 
 /// The cells that a formula fills.
@@ -66,9 +69,12 @@ struct Engine<'b> {
     refusals: BTreeMap<String, (usize, Position)>,
     refused: Vec<(usize, Area)>,
     formula_count: usize,
+    spoils_dates: bool,
+    has_ambiguous_date: bool,
 }
 
-pub(super) fn evaluate(book: &Workbook) -> Result<Outcome, String> {
+/// With `spoils_dates`, ambiguous texts are no dates; see [`day_order`].
+pub(super) fn evaluate(book: &Workbook, spoils_dates: bool) -> Result<Outcome, String> {
     let source = book.package.read(&book.main.part)?;
     let precision = Element::parse(&source)?.child("calcPr").and_then(|it| it.attribute("fullPrecision"));
     if matches!(precision.as_deref(), Some("0" | "false")) {
@@ -76,7 +82,7 @@ pub(super) fn evaluate(book: &Workbook) -> Result<Outcome, String> {
             "the setting `precision as displayed` is not supported; calculate it in a spreadsheet program".to_owned()
         );
     }
-    let mut engine = Engine::new(book)?;
+    let mut engine = Engine::new(book, spoils_dates)?;
     for (index, part) in book.grids() {
         engine.load(index, &Worksheet::parse(&book.package.read(&part)?)?)?;
     }
@@ -95,11 +101,17 @@ pub(super) fn evaluate(book: &Workbook) -> Result<Outcome, String> {
         }
     }
     let causes = if causes_of_formulas.is_empty() { engine.causes() } else { causes_of_formulas };
-    Ok(Outcome { cells, count: engine.formula_count, refused: engine.refused, causes })
+    Ok(Outcome {
+        cells,
+        count: engine.formula_count,
+        refused: engine.refused,
+        causes,
+        has_ambiguous_date: engine.has_ambiguous_date,
+    })
 }
 
 impl<'b> Engine<'b> {
-    fn new(book: &'b Workbook<'b>) -> Result<Self, String> {
+    fn new(book: &'b Workbook<'b>, spoils_dates: bool) -> Result<Self, String> {
         let names: Vec<_> = (0..book.sheets.len()).map(|index| format!("_{index}")).collect();
         let mut model = Model::new_empty("", "en", "UTC", "en")?;
         model.rename_sheet_by_index(0, "_0")?;
@@ -139,6 +151,8 @@ impl<'b> Engine<'b> {
             refusals: BTreeMap::new(),
             refused: Vec::new(),
             formula_count: 0,
+            spoils_dates,
+            has_ambiguous_date: false,
         })
     }
 
@@ -180,8 +194,16 @@ impl<'b> Engine<'b> {
         if self.cell_count > CELLS_MAX { Err(format!("it has more than {CELLS_MAX} cells; split it")) } else { Ok(()) }
     }
 
+    /// The text of a cell or of a constant, as the library gets it.
+    fn screened(&mut self, text: &str) -> String {
+        let spoiled = day_order::spoiled(text);
+        self.has_ambiguous_date |= spoiled.is_some();
+        spoiled.filter(|_| self.spoils_dates).unwrap_or_else(|| text.to_owned())
+    }
+
     fn add_value(&mut self, index: usize, at: Position, cell: &Element) -> Result<(), String> {
-        let (text, row, column) = (self.strings.value(cell), at.row as i32, at.column as i32);
+        let text = self.screened(&self.strings.value(cell));
+        let (row, column) = (at.row as i32, at.column as i32);
         let (sheet, wrong) =
             (&mut self.model.workbook.worksheets[index], || format!("the value `{text}` is not supported"));
         match cell.attribute("t").as_deref() {
@@ -210,6 +232,11 @@ impl<'b> Engine<'b> {
         };
         let (text, origin) = (decoded(text), CellReferenceRC { sheet: format!("_{index}"), row, column });
         let expanded = self.expander.expand(text.trim_start_matches('='), index, at, 0)?;
+        // Every second piece is within quotes.
+        let pieces = expanded.split('"').enumerate();
+        let pieces =
+            pieces.map(|(number, piece)| if number % 2 == 1 { self.screened(piece) } else { piece.to_owned() });
+        let expanded = pieces.collect::<Vec<_>>().join("\"");
         syntax::check(&text)?;
         let node = self.parser.parse(&expanded, &origin);
         let translator = Translator {

@@ -9,7 +9,6 @@ use std::process::Command;
 use std::time::Duration;
 
 use fleet_tables::area::Position;
-use fleet_tool_server::{Warning, WarningKind};
 use fleet_tool_support::platform::{find_program, private_folder};
 use fleet_tool_support::program;
 
@@ -30,10 +29,10 @@ const SETTINGS: &str = include_str!("office.xcu");
 /// Of its own errors, only this one has a meaning in Excel: an argument is not valid. It saves the others as `#VALUE!` or `#N/A`.
 const INVALID_ARGUMENT: &str = "502";
 
-/// Replaces the refused results in `outcome`. Returns the warning about that, if there were any.
-pub(super) fn complete(book: &Workbook, outcome: &mut Outcome) -> Result<Option<Warning>, String> {
+/// Replaces the refused results in `outcome`. Returns their number.
+pub(super) fn complete(book: &Workbook, outcome: &mut Outcome) -> Result<usize, String> {
     if outcome.refused.is_empty() {
-        return Ok(None);
+        return Ok(0);
     }
     let causes = &outcome.causes;
     let program = ["soffice", "libreoffice"].into_iter().find_map(find_program).ok_or_else(|| {
@@ -46,17 +45,10 @@ pub(super) fn complete(book: &Workbook, outcome: &mut Outcome) -> Result<Option<
     })?;
 
     let count: usize = results.values().map(BTreeMap::len).sum();
-    let first = results
-        .iter()
-        .find_map(|(sheet, cells)| Some(format!("{}!{}", book.sheets[*sheet].name, cells.keys().next()?)));
-    let text = format!(
-        "LibreOffice has calculated {count} of its cells, and may differ from Excel ({})",
-        causes.trim_end_matches("; ")
-    );
     for (sheet, cells) in results {
         outcome.cells.entry(sheet).or_default().extend(cells);
     }
-    Ok(first.map(|place| WarningKind::Calculation.warning(text).at(place)))
+    Ok(count)
 }
 
 fn calculate(program: PathBuf, book: &Workbook, outcome: &Outcome) -> Result<Cells, String> {

@@ -4,6 +4,7 @@
 //! and every robot sees both. Spreadsheet programs ignore the comment, and drop it when they save.
 
 use aws_lc_rs::digest::{SHA256, digest};
+use data_encoding::HEXLOWER;
 
 use crate::ooxml::xml::{Element, Patch};
 use crate::sheet::write::workbook::Workbook;
@@ -16,7 +17,7 @@ const DIGEST_BYTES: usize = 12;
 /// Records a call. Returns whether it is new.
 pub(super) fn add(book: &mut Workbook, identity: &str) -> Result<bool, String> {
     let hash = digest(&SHA256, identity.as_bytes());
-    let receipt: String = hash.as_ref()[..DIGEST_BYTES].iter().map(|byte| format!("{byte:02x}")).collect();
+    let receipt = HEXLOWER.encode(&hash.as_ref()[..DIGEST_BYTES]);
     let source = book.package.read(&book.main.part)?;
     let old = source.split_once(START).and_then(|(_, rest)| rest.split_once(END)).map_or("", |(list, _)| list);
     if old.split(' ').any(|known| known == receipt) {
