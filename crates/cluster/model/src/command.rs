@@ -22,7 +22,7 @@ use crate::jobs::record::CommandId;
 use crate::since;
 
 /// The newest version of commands that this program knows.
-pub const COMMAND_VERSION: u32 = since::NUMBERED_FIELDS;
+pub const COMMAND_VERSION: u32 = since::RELEASE_0_6;
 
 const _: () = assert!(COMMAND_VERSION == fleet_store::SCHEMA_VERSION, "the store must open files with these commands");
 

@@ -70,6 +70,8 @@ pub const GUARDED_COMMITS: u32 = 19;
 
 // The next release.
 
+/// All features of release 0.6.0. A feature needs a name of its own here only if other features ask for it.
+pub const RELEASE_0_6: u32 = 20;
 /// Records and commands with numbered fields: see [`fleet_store::numbered`].
 pub const NUMBERED_FIELDS: u32 = 20;
 /// Digests of the rows of files, and the cells of a corrected row whose job continues the failed one.
