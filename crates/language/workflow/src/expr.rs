@@ -19,6 +19,7 @@ mod arithmetic;
 mod deletion;
 mod error;
 mod exact;
+mod for_rows;
 mod instrument;
 mod interrupt;
 mod jaq;

@@ -43,6 +43,47 @@ fn new_jobs_get_the_results_of_jq_and_old_ones_their_own() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
+/// Each program gets each input. New jobs have these functions in Rust.
+#[test]
+fn functions_for_rows_agree_with_their_definitions_in_jq() {
+    let scalars = ["null", "false", "true", "7", "1.5", "nan", r#""""#, r#""a \"b\"\t\\ é\r\n""#, r#""a1b22""#];
+    let values: Vec<&str> = scalars.into_iter().chain(["[]", "{}", "[1]"]).collect();
+    let names = ["key", "Key", "name", "Name", "k", "K", "value", "v", "Value"];
+
+    let mut inputs: Vec<String> = values.iter().map(|value| (*value).to_owned()).collect();
+    inputs.extend(values.iter().flat_map(|value| [format!("[{value}, 2]"), format!("{{a: {value}, b: null}}")]));
+    let functions = [
+        "to_entries",
+        "from_entries",
+        "with_entries(.value = 1)",
+        "@csv",
+        "@tsv",
+        r#"@csv "<\(.)>""#,
+        r#"test("B"; "i", null)"#,
+        r#"test("x*"; "n")"#,
+        r#"sub("[0-9]"; "-")"#,
+        r#"gsub(""; "-")"#,
+        r#"gsub("x*"; "-"; "n")"#,
+        r#"gsub("(?<n>[0-9]+)|(?<l>b)"; "<\(.)>")"#,
+        r#"gsub("[0-9]+"; "x", "y")"#,
+        r#"gsub("[0-9]"; empty)"#,
+        r#"gsub("[0-9]"; null)"#,
+        r#"gsub("[0-9]"; 1)"#,
+        r#"gsub("("; "")"#,
+    ];
+    let mut programs: Vec<String> =
+        inputs.iter().flat_map(|input| functions.map(|program| format!("{input} | {program}"))).collect();
+    for (first, second) in names.iter().flat_map(|first| names.map(|second| (first, second))) {
+        let entry = |value| format!(r#"[{{{second}: "x", {first}: {value}}}] | from_entries"#);
+        programs.extend(["null", "false", "7", "[]"].map(entry));
+    }
+
+    let newest = fleet_workflow::machine::INTERPRETER_VERSION;
+    for program in programs {
+        assert_eq!(outputs(&program, newest).ok(), outputs(&program, FIRST_EXACT).ok(), "{program}");
+    }
+}
+
 #[test]
 fn division_by_zero_names_its_cause() {
     let expected = "cannot calculate 100 / 0, because the divisor is zero";

@@ -14,9 +14,9 @@ use fleet_semantics::Semantics;
 use jaq_core::load::parse::Def;
 use jaq_core::native::Fun;
 
-use super::exact;
 use super::instrument::{Instrument, Origin};
 use super::natives::{self, Kind, TICK};
+use super::{exact, for_rows};
 use crate::dsl::feature::Feature;
 
 /// Definitions and functions of jaq that access the environment or are replaced below.
@@ -153,14 +153,21 @@ impl Library {
 
     fn exact(feature: Feature, ours: &[&'static str]) -> Self {
         let mut library = Self::new(feature.interpreter(), &[DEFINITIONS, JQ_DEFINITIONS]);
-        // A definition would hide the function in Rust.
-        for (name, arguments, _) in exact::functions() {
-            library.definitions.remove(&(name, arguments.len()));
-        }
+        library.prefer(exact::functions());
 
         let definitions = ours.iter().filter_map(|text| jaq_core::load::parse(text, |parser| parser.defs()));
         definitions.flatten().for_each(|definition| library.define(definition, true));
+        if Semantics::of(feature.interpreter()).checked_values {
+            library.prefer(for_rows::functions());
+        }
         library
+    }
+
+    /// Removes the definitions that would hide these `functions` in Rust.
+    fn prefer(&mut self, functions: impl IntoIterator<Item = Fun<Kind>>) {
+        for (name, arguments, _) in functions {
+            self.definitions.remove(&(name, arguments.len()));
+        }
     }
 
     fn new(interpreter: u32, ours: &[&'static str]) -> Self {

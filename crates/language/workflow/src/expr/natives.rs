@@ -16,7 +16,7 @@ use super::occurrences::occurrences;
 use super::order::rank;
 use super::pattern::{self, Groups, Parts};
 use super::val::Val;
-use super::{exact, may_be_rounded, rounds_integer, strict};
+use super::{exact, for_rows, may_be_rounded, rounds_integer, strict};
 use crate::dsl::feature::Feature;
 
 /// The function that counts a step. [`super::instrument`] inserts calls of it into every expression.
@@ -97,6 +97,7 @@ pub(super) fn functions(interpreter: u32) -> Vec<Fun<Kind>> {
     let mut functions = if semantics.exact_jq { exact::functions() } else { Vec::new() };
     if semantics.checked_values {
         functions.extend(strict::functions());
+        functions.extend(for_rows::functions());
     }
     if semantics.jq_functions {
         functions.extend(corrected());
@@ -216,7 +217,7 @@ fn is_nan(value: &Val) -> ValR {
     Ok(Val::Bool(number.is_nan()))
 }
 
-fn type_name(value: &Val) -> &'static str {
+pub(super) fn type_name(value: &Val) -> &'static str {
     match value {
         Val::Null => "null",
         Val::Bool(_) => "boolean",

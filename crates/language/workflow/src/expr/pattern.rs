@@ -44,24 +44,53 @@ fn text_of(value: &Val) -> Result<&str, Error> {
     value.as_text().ok_or_else(|| Error::typ(value.clone(), "string"))
 }
 
+/// A text, and a pattern with jq's flags to search in it.
+pub(super) struct Search<'t> {
+    pub(super) text: &'t str,
+    expression: Rc<Regex>,
+    is_global: bool,
+    skips_empty: bool,
+}
+
+impl<'t> Search<'t> {
+    /// Counts the steps of the search.
+    pub(super) fn new(value: &'t Val, pattern: &Val, flags: &Val) -> Result<Self, Error> {
+        let text = text_of(value)?;
+        let pattern = text_of(pattern)?;
+        let flags = if matches!(flags, Val::Null) { "" } else { text_of(flags)? };
+        meter::step(64 + (text.len() as u64).saturating_mul(1 + pattern.len() as u64 / 16) / 64)?;
+
+        let expression = compiled(pattern, flags)?;
+        Ok(Self { text, expression, is_global: flags.contains('g'), skips_empty: flags.contains('n') })
+    }
+
+    /// The matches that the flags select. They end early at a limit of the evaluation, which then fails.
+    pub(super) fn matches(&self) -> impl Iterator<Item = Captures<'t>> {
+        let counted = matches(&self.expression, self.text).take_while(|_| meter::step(1).is_ok());
+        let selected = counted.filter(|groups| !(self.skips_empty && groups.get_match().is_empty()));
+        selected.take(if self.is_global { usize::MAX } else { 1 })
+    }
+
+    /// The object that `capture` returns for a match.
+    pub(super) fn named_groups(&self, groups: &Captures<'_>) -> ValR {
+        let members = self.expression.capture_names().flatten().map(|name| {
+            let text = groups.name(name).map(|group| Val::new_text(group.as_str())).transpose()?;
+            Ok((name.into(), text.unwrap_or_default()))
+        });
+        Ok(Val::object(members.collect::<Result<Vec<_>, Error>>()?)?)
+    }
+}
+
 /// Applies a pattern with jq's flags to a text.
 pub(super) fn apply(value: &Val, pattern: &Val, flags: &Val, parts: Parts, groups_wanted: Groups) -> ValR {
-    let text = text_of(value)?;
-    let pattern = text_of(pattern)?;
-    let flags = if matches!(flags, Val::Null) { "" } else { text_of(flags)? };
-    meter::step(64 + (text.len() as u64).saturating_mul(1 + pattern.len() as u64 / 16) / 64)?;
-    let expression = compiled(pattern, flags)?;
-    let names: Vec<Option<&str>> = expression.capture_names().collect();
-    let (all, skip_empty) = (flags.contains('g'), flags.contains('n'));
+    let search = Search::new(value, pattern, flags)?;
+    let text = search.text;
+    let names: Vec<Option<&str>> = search.expression.capture_names().collect();
     let mut found = Vec::new();
     let mut end = 0;
     let mut characters = Characters { text, byte: 0, index: 0 };
-    for groups in matches(&expression, text) {
-        meter::step(1)?;
-        let Some(whole) = groups.get(0) else { continue };
-        if skip_empty && whole.is_empty() {
-            continue;
-        }
+    for groups in search.matches() {
+        let whole = groups.get_match();
         if parts != Parts::Matches {
             found.push(Val::new_text(&text[end..whole.start()])?);
             end = whole.end();
@@ -79,9 +108,6 @@ pub(super) fn apply(value: &Val, pattern: &Val, flags: &Val, parts: Parts, group
                 }
             }
             found.push(Val::array(described)?);
-        }
-        if !all {
-            break;
         }
     }
     if parts != Parts::Matches {
