@@ -1,6 +1,6 @@
 //! The constants and rules of the Model Context Protocol that its servers and clients in Fleet share.
 //!
-//! Robots and tool servers exchange three additional values in `_meta`. Other clients ignore them.
+//! Robots and tool servers exchange additional values in `_meta`. Other clients ignore them.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -8,6 +8,8 @@ use serde_json::Value;
 
 /// In a request: the same text for all runs of one task.
 pub const IDEMPOTENCY_KEY: &str = "fleet/idempotencyKey";
+/// In a request: `true` if the client reads `structuredContent`, so that a result need not repeat it as text.
+pub const OMITS_TEXT: &str = "fleet/omitsText";
 /// In a result: `false` if no later call depends on this session.
 pub const HAS_STATE: &str = "fleet/hasState";
 /// In a failed result: `type` and `status` of the workflow's error.

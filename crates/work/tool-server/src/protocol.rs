@@ -2,6 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use fleet_tool_api::protocol::OMITS_TEXT;
 pub use fleet_tool_api::protocol::{ERROR, FILE_URI, HAS_STATE, IDEMPOTENCY_KEY, REQUEST_BYTES_MAX, agreed_version};
 use serde_json::{Value, json};
 
@@ -26,7 +27,7 @@ pub fn respond(name: &str, server: &mut dyn Server, message: &[u8]) -> Option<Va
         "tools/list" => {
             json!({"tools": server.tools().into_iter().filter(|tool| tool.obstacle.is_none()).collect::<Vec<_>>()})
         }
-        "tools/call" => call(server, &parameters),
+        "tools/call" => call(server, parameters),
         _ => return Some(error(id, -32601, &format!("there is no method `{method}`"))),
     };
     Some(Value::from_iter([("jsonrpc", "2.0".into()), ("id", id.clone()), ("result", result)]))
@@ -37,19 +38,23 @@ pub fn error(id: &Value, code: i32, message: &str) -> Value {
     json!({"jsonrpc": "2.0", "id": id, "error": {"code": code, "message": message}})
 }
 
-fn call(server: &mut dyn Server, parameters: &Value) -> Value {
+fn call(server: &mut dyn Server, mut parameters: Value) -> Value {
+    let arguments = parameters.get_mut("arguments").map(Value::take).unwrap_or_default();
     let call = Call { idempotency_key: parameters["_meta"][IDEMPOTENCY_KEY].as_str().map(str::to_owned) };
     let tool = parameters["name"].as_str().unwrap_or_default();
-    let outcome = server.call(tool, parameters["arguments"].clone(), &call).and_then(within_limit);
+    let outcome = server.call(tool, arguments, &call).and_then(within_limit);
     let mut result = match outcome {
         Ok(Reply { value, files }) => {
+            // A client takes `null` for a missing `structuredContent`.
+            let needs_text = parameters["_meta"][OMITS_TEXT] != true || value.is_null();
+            let text = needs_text.then(|| value.to_string());
             // Without the macro `json`, which would copy them.
-            Value::from_iter([("content", content(value.to_string(), &files).into()), ("structuredContent", value)])
+            Value::from_iter([("content", content(text, &files).into()), ("structuredContent", value)])
         }
         Err(Failure { kind, message, files }) => {
             let (kind, status) = kind.error();
             let meta = json!({ERROR: {"type": kind, "status": status}});
-            json!({"content": content(message, &files), "isError": true, "_meta": meta})
+            json!({"content": content(Some(message), &files), "isError": true, "_meta": meta})
         }
     };
     result["_meta"][HAS_STATE] = server.has_state().into();
@@ -65,12 +70,12 @@ fn within_limit(reply: Reply) -> Result<Reply, Failure> {
     }
 }
 
-fn content(text: String, files: &[File]) -> Vec<Value> {
+fn content(text: Option<String>, files: &[File]) -> Vec<Value> {
     let resources = files.iter().map(|File { name, media_type, bytes }| {
         let uri = format!("{FILE_URI}{}", escaped(name));
         json!({"type": "resource", "resource": {"uri": uri, "mimeType": media_type, "blob": STANDARD.encode(bytes)}})
     });
-    std::iter::once(json!({"type": "text", "text": text})).chain(resources).collect()
+    text.map(|text| json!({"type": "text", "text": text})).into_iter().chain(resources).collect()
 }
 
 /// `name` as a part of a URI.
@@ -80,4 +85,40 @@ fn escaped(name: &str) -> String {
         false => format!("%{byte:02X}"),
     };
     name.bytes().map(escape).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Description;
+
+    struct Echo;
+
+    impl Server for Echo {
+        fn tools(&self) -> Vec<Description> {
+            Vec::new()
+        }
+
+        fn call(&mut self, _: &str, arguments: Value, _: &Call) -> Result<Reply, Failure> {
+            Ok(Reply { value: arguments, files: Vec::new() })
+        }
+
+        fn has_state(&self) -> bool {
+            false
+        }
+    }
+
+    #[test]
+    fn result_is_repeated_as_text_unless_the_client_declines() {
+        let text = |text: &str| json!([{"type": "text", "text": text}]);
+        for (value, meta, content) in [
+            (json!({"a": 1}), json!({}), text(r#"{"a":1}"#)),
+            (json!({"a": 1}), json!({OMITS_TEXT: true}), json!([])),
+            (Value::Null, json!({OMITS_TEXT: true}), text("null")),
+        ] {
+            let request = json!({"id": 1, "method": "tools/call", "params": {"arguments": value, "_meta": meta}});
+            let response = respond("echo", &mut Echo, request.to_string().as_bytes()).unwrap();
+            assert_eq!([&response["result"]["content"], &response["result"]["structuredContent"]], [&content, &value]);
+        }
+    }
 }
