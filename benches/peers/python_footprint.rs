@@ -1,4 +1,4 @@
-//! The cost of Fleet's Python processes: their start, their memory, and that a parked job has none.
+//! The cost of Fleet's Python processes: their start, their memory, and how many remain for many parked jobs.
 
 use std::fs;
 use std::net::SocketAddr;

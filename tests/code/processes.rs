@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::fleet::CodeFleet;
 use super::language::Language;
-use crate::harness::jobs::JOB_BOUND;
+use crate::harness::jobs::{JOB_BOUND, until_state};
 use crate::harness::processes::until_gone;
 use crate::harness::wait::until;
 
@@ -52,6 +52,27 @@ async fn parallel_steps_time_out_together(fleet: &CodeFleet) {
     assert!(runs <= 5, "a timeout has made another step run again: {runs} runs");
 }
 
+/// The next job with this code gets the process, also if that is the parked job itself. A process with a child still ends.
+async fn process_outlasts_a_parked_job(language: Language) {
+    let fleet = CodeFleet::start("parking", language, 1).await;
+    fleet.deploy("processes").await;
+    let client = fleet.cluster.client();
+    let park = async |has_child: bool| {
+        let job = fleet.submit("test/parking", &json!({"child": has_child}), &[]).await;
+        until_state(&client, &job, "awaiting_approval").await;
+        job
+    };
+
+    let parked = park(false).await;
+    fleet.grant(&parked, &[]).await;
+    let [[process], [after_wait]]: [[u32; 1]; 2] =
+        serde_json::from_value(fleet.output(&parked).await).expect("they are numbers");
+    assert_eq!(after_wait, process);
+
+    park(true).await;
+    until_gone(&BTreeSet::from([process])).await;
+}
+
 async fn processes_are_reused_and_replaced(language: Language) {
     let fleet = CodeFleet::start("processes", language, 1).await;
     fleet.deploy("processes").await;
@@ -66,4 +87,9 @@ async fn processes_are_reused_and_replaced(language: Language) {
 in_each_language! {
     #[ignore = "slow: runs many jobs; needs Python 3.11 and Node.js 26"]
     processes_are_reused_and_replaced
+}
+
+in_each_language! {
+    #[ignore = "needs Python 3.11 and Node.js 26"]
+    process_outlasts_a_parked_job
 }

@@ -1,27 +1,15 @@
-//! A waiting job uses no process, and keeps the code with which it started.
+//! A waiting job needs no process, and keeps the code with which it started.
 
 use serde_json::json;
 
 use super::fleet::CodeFleet;
 use super::language::Language;
-use crate::harness::jobs::{until_assigned, until_state};
-use crate::harness::processes::{descendants, until_gone};
+use crate::harness::jobs::until_state;
 
-/// Submits a job, and waits until it is parked at its approval and its process has exited.
+/// Submits a job, and waits until it is parked at its approval.
 async fn park_job(fleet: &CodeFleet) -> String {
-    let client = fleet.cluster.client();
-    fleet.hold("order-before-1.0.0");
     let job = fleet.submit_named("order").await;
-    fleet.recorder.until_requested("order-before-1.0.0").await;
-    let robot = &fleet.cluster.nodes[fleet.cluster.index_of(&until_assigned(&client, &job).await)];
-    let processes = descendants(robot.pid());
-    assert!(!processes.is_empty(), "a running step has a process");
-    fleet.release("order-before-1.0.0");
-    until_state(&client, &job, "awaiting_approval").await;
-    until_gone(&processes).await;
-    for node in &fleet.cluster.nodes {
-        until_gone(&descendants(node.pid())).await;
-    }
+    until_state(&fleet.cluster.client(), &job, "awaiting_approval").await;
     job
 }
 

@@ -56,6 +56,14 @@ pub(crate) fn descendants(root: u32) -> BTreeSet<u32> {
     found.into_iter().skip(1).collect()
 }
 
+/// The processes below the node `root`, without the guards, which may stay for their next child.
+pub(crate) fn programs_below(root: u32) -> BTreeSet<u32> {
+    let is_guard = |process: &u32| {
+        std::fs::read_to_string(format!("{LIST}/{process}/comm")).is_ok_and(|name| name.trim_end() == "fleet-guard")
+    };
+    descendants(root).into_iter().filter(|process| !is_guard(process)).collect()
+}
+
 /// Waits until these processes have exited.
 pub(crate) async fn until_gone(gone: &BTreeSet<u32>) {
     until("processes to exit", JOB_BOUND, || async {

@@ -9,7 +9,7 @@ use super::{require_server, workflow};
 use crate::harness::cluster::Cluster;
 use crate::harness::jobs::{output_of, submit, until_assigned, until_state};
 use crate::harness::node::Machine;
-use crate::harness::processes::{descendants, until_gone};
+use crate::harness::processes::{programs_below, until_gone};
 use crate::harness::tool::{Operator, text};
 use crate::operator::needs::require;
 
@@ -35,7 +35,7 @@ async fn robots(name: &str, count: usize) -> Cluster {
 
 /// The processes of the robot's effects, which include a browser.
 fn browser_of(cluster: &Cluster, robot: usize) -> BTreeSet<u32> {
-    let found = descendants(cluster.nodes[robot].pid());
+    let found = programs_below(cluster.nodes[robot].pid());
     let is_renderer = |process: &u32| {
         let line = std::fs::read(format!("/proc/{process}/cmdline")).unwrap_or_default();
         String::from_utf8_lossy(&line).contains("--type=renderer")
@@ -64,7 +64,7 @@ async fn killed_robot_leaves_no_browser_and_job_completes() {
     assert_eq!(output_of(&cluster.client(), &job).await, json!({"entered": 3}));
     assert_eq!(site.saved(), CONTACTS, "each row once");
     for node in cluster.up() {
-        until_gone(&descendants(cluster.nodes[node].pid())).await;
+        until_gone(&programs_below(cluster.nodes[node].pid())).await;
     }
 }
 

@@ -40,6 +40,13 @@ def ids(job: Job, child: bool = False) -> list[int]:
     return job.step("ids", process_ids, child)
 
 
+@workflow("test/parking", version="1.0.0")
+def parking(job: Job, child: bool = False) -> list[list[int]]:
+    before = job.step("before", process_ids, child)
+    job.approve("wait")
+    return [before, job.step("after", process_ids, False)]
+
+
 @workflow("test/restart", version="1.0.0")
 def restart(job: Job, outside: Outside) -> int:
     beside = job.start.step("beside", outlast, outside)

@@ -26,6 +26,12 @@ workflow('test/ids', '1.0.0', (job, { child }: { child?: boolean }) =>
   job.step('ids', () => (child ? [process.pid, spawn('sleep', ['600']).pid] : [process.pid])),
 );
 
+workflow('test/parking', '1.0.0', async (job, { child }: { child?: boolean }) => {
+  const before = await job.step('before', () => (child ? [process.pid, spawn('sleep', ['600']).pid] : [process.pid]));
+  await job.approve('wait');
+  return [before, await job.step('after', () => [process.pid])];
+});
+
 workflow('test/restart', '1.0.0', async (job, { outside }: Input) => {
   const beside = job.step('beside', outlast, { input: outside });
   const attempt = await job.step('hang', hangOnce, { timeout: '1s', retries: 1, retryDelay: '10ms' });

@@ -92,6 +92,8 @@ pub enum ToProcess<'a> {
         /// The step.
         name: &'a str,
     },
+    /// Gives up a workflow function that waits, because its job has left the robot. None of its code runs again.
+    Release,
 }
 
 /// An ended step, for the workflow function.
@@ -146,6 +148,12 @@ pub enum FromProcess {
         /// How its function has ended.
         #[serde(flatten)]
         end: End,
+    },
+    /// The response to [`ToProcess::Release`].
+    #[serde(rename_all = "camelCase")]
+    Released {
+        /// As [`Turn::has_children`]: whether the process must serve no further job.
+        has_children: bool,
     },
     /// A running function reports its progress.
     Progress(Progress),

@@ -13,6 +13,11 @@ const MEMORY_PER_PROGRAM: u64 = 16 * MIB;
 const PROCESSES_PER_PROGRAM: u64 = 8;
 /// The fewest programs by default.
 const PROGRAMS_MIN: u64 = 4;
+/// The memory of the node for each byte of the processes with code that wait for a job.
+const MEMORY_PER_IDLE_BYTE: u64 = 8;
+/// The programs of the node for each such process, which has about ten threads.
+const PROGRAMS_PER_IDLE_PROCESS: u64 = 4;
+const IDLE_PROCESSES_MAX: u64 = 32;
 
 /// The totals of a node. One job gets half of each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,6 +26,27 @@ pub struct Capacity {
     pub response_bytes: u32,
     /// Commands, scripts and containers that tasks wait for.
     pub programs: u32,
+    /// Processes with code that wait for a job.
+    pub idle_code: IdleCode,
+}
+
+/// The most that the processes with code may use while they wait for a job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct IdleCode {
+    processes: usize,
+    memory_bytes: u64,
+}
+
+impl IdleCode {
+    /// For how many of the processes with these bytes of memory there is room, from the first. One always has room, or a large
+    /// program would have to start for each job.
+    pub(crate) fn room_for(self, processes: impl Iterator<Item = u64>) -> usize {
+        let totals = processes.take(self.processes).scan(0, |total: &mut u64, bytes| {
+            *total = total.saturating_add(bytes);
+            Some(*total)
+        });
+        totals.enumerate().take_while(|(index, total)| *index == 0 || *total <= self.memory_bytes).count()
+    }
 }
 
 impl Capacity {
@@ -36,6 +62,10 @@ impl Capacity {
         Self {
             response_bytes: u32::try_from(memory_bytes / MEMORY_PER_RESPONSE_BYTE).unwrap_or(u32::MAX),
             programs: u32::try_from(programs).unwrap_or(u32::MAX),
+            idle_code: IdleCode {
+                processes: (programs / PROGRAMS_PER_IDLE_PROCESS).min(IDLE_PROCESSES_MAX) as usize,
+                memory_bytes: memory_bytes / MEMORY_PER_IDLE_BYTE,
+            },
         }
     }
 }
@@ -52,8 +82,21 @@ mod tests {
 
     #[test]
     fn tighter_limit_decides_the_number_of_programs() {
-        assert_eq!(Capacity::within(1024 * MIB, None), Capacity { response_bytes: 16 << 20, programs: 64 });
+        let Capacity { response_bytes, programs, .. } = Capacity::within(1024 * MIB, None);
+        assert_eq!((response_bytes, programs), (16 << 20, 64));
         assert_eq!(Capacity::within(1024 * MIB, Some(60)).programs, 7);
         assert_eq!(Capacity::within(16 * MIB, Some(4_000)).programs, 4);
+    }
+
+    #[test]
+    fn idle_code_gets_an_eighth_of_the_memory() {
+        let room = |processes, sizes: &[u64]| {
+            Capacity::within(1024 * MIB, processes).idle_code.room_for(sizes.iter().map(|size| size * MIB))
+        };
+        assert_eq!(room(None, &[64, 64, 1]), 2);
+        assert_eq!(room(None, &[500, 1]), 1);
+        assert_eq!(room(None, &[1; 40]), 16);
+        assert_eq!(room(Some(60), &[1; 40]), 1);
+        assert_eq!(room(None, &[]), 0);
     }
 }

@@ -1,7 +1,7 @@
 //! `call: code`: the processes that run the turns and steps of jobs.
 //!
-//! A job has one process that takes its calls. Any call can start it, because each has the job's whole past. A process that has completed
-//! its job waits for another one with the same code, because a start takes longer than many steps.
+//! A job has one process that takes its calls. Any call can start it, because each has the job's whole past. A process whose job has
+//! completed or has parked waits for another one with the same code, because a start takes longer than many steps.
 //!
 //! Invariant: when a call is reported as stopped, its process is gone. A function cannot be stopped in any other way. Only
 //! a timeout beside other steps is reported earlier: the kill waits for those, or they would run again.
@@ -10,6 +10,7 @@ mod reading;
 mod session;
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
 use fleet_core::JobId;
@@ -22,12 +23,10 @@ use tokio::sync::Semaphore;
 pub use self::reading::CodeDefinitions;
 pub(crate) use self::reading::read_definitions;
 use self::session::{Answer, Call, Reason, Session, lost};
+use crate::capacity::IdleCode;
 use crate::effects::while_allowed;
 use crate::process::Processes;
 use crate::secrets::Mask;
-
-/// Most processes that wait for a job.
-const IDLE_MAX: usize = 32;
 
 /// The processes of all jobs with code.
 #[derive(Debug)]
@@ -35,21 +34,49 @@ pub(crate) struct Code {
     processes: Arc<Processes>,
     /// One permit for each core. Many starts at once would delay the renewal of the robot's lease.
     starts: Arc<Semaphore>,
+    idle_max: IdleCode,
     sessions: Mutex<Sessions>,
 }
 
 #[derive(Debug, Default)]
 struct Sessions {
-    of_jobs: BTreeMap<JobId, Arc<Session>>,
-    /// The one that has waited longest comes first. Each ends with the lease of its last job.
-    idle: Vec<(Arc<Session>, Lease)>,
+    of_jobs: BTreeMap<JobId, Leased>,
+    /// The one that has waited longest comes first.
+    idle: Vec<Leased>,
+}
+
+/// A process, and the lease of its last call, with which it ends.
+#[derive(Debug)]
+struct Leased {
+    session: Arc<Session>,
+    lease: Lease,
+}
+
+impl Leased {
+    fn has_calls(&self) -> bool {
+        Arc::strong_count(&self.session) > 1
+    }
+}
+
+impl Sessions {
+    /// Lets `process` wait for a job, and kills the processes that have waited longest if there is no room for all.
+    fn add_idle(&mut self, process: Leased, most: IdleCode) {
+        self.forget_ended();
+        self.idle.push(process);
+        let kept = most.room_for(self.idle.iter().rev().map(|idle| idle.session.memory_bytes()));
+        self.idle.drain(..self.idle.len() - kept);
+    }
+
+    fn forget_ended(&mut self) {
+        self.idle.retain(|idle| !idle.session.has_ended() && idle.lease.is_live());
+    }
 }
 
 impl Code {
     /// No processes yet.
-    pub(crate) fn new(processes: Arc<Processes>) -> Self {
+    pub(crate) fn new(processes: Arc<Processes>, idle_max: IdleCode) -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        Self { processes, starts: Arc::new(Semaphore::new(cores)), sessions: Mutex::default() }
+        Self { processes, starts: Arc::new(Semaphore::new(cores)), idle_max, sessions: Mutex::default() }
     }
 
     /// Runs a turn or a step. `mask` removes secrets from its output, and from later output of the process.
@@ -68,7 +95,7 @@ impl Code {
             match (answer, session.reason()) {
                 (Some(Answer::Report(report)), _) => return report,
                 (Some(Answer::Completed(report)), _) => {
-                    self.release(&context, session);
+                    self.complete(context.job, session);
                     return report;
                 }
                 (_, Some(Reason::JobLeft)) => return EffectReport::interrupted(Interruption::Cancelled),
@@ -86,45 +113,50 @@ impl Code {
     /// The job's process, an idle one that fits, or a new one.
     fn session_for(&self, context: &EffectContext, request: &CodeRequest) -> Arc<Session> {
         let mut sessions = self.sessions();
-        if let Some(session) =
-            sessions.of_jobs.get(&context.job).filter(|session| !session.has_ended() && !session.is_retiring())
-        {
-            return Arc::clone(session);
-        }
-        sessions.idle.retain(|(session, lease)| !session.has_ended() && lease.is_live());
-        let session = match sessions.idle.iter().rposition(|(session, _)| session.fits(context, request)) {
-            Some(position) => sessions.idle.remove(position).0,
-            None => Arc::new(Session::start(self, context, request)),
-        };
-        sessions.of_jobs.insert(context.job, Arc::clone(&session));
+        let own = sessions.of_jobs.remove(&context.job).map(|own| own.session);
+        let session = own.filter(|own| !own.has_ended() && !own.is_retiring()).unwrap_or_else(|| {
+            sessions.forget_ended();
+            match sessions.idle.iter().rposition(|idle| idle.session.fits(context, request)) {
+                Some(position) => sessions.idle.remove(position).session,
+                None => Arc::new(Session::start(self, context, request)),
+            }
+        });
+        sessions.of_jobs.insert(context.job, Leased { session: Arc::clone(&session), lease: context.lease.clone() });
         session
     }
 
-    /// Lets other jobs use `session`, unless the job of `context` still has calls in it.
-    fn release(&self, context: &EffectContext, session: Arc<Session>) {
-        let job = context.job;
+    /// Lets other jobs use the process of `job`, which has completed, unless that job still has calls in it.
+    fn complete(&self, job: JobId, session: Arc<Session>) {
         let mut sessions = self.sessions();
-        if sessions.of_jobs.get(&job).is_some_and(|own| Arc::ptr_eq(own, &session)) && Arc::strong_count(&session) == 2
-        {
-            sessions.of_jobs.remove(&job);
-            sessions.idle.push((session, context.lease.clone()));
-            let excess = sessions.idle.len().saturating_sub(IDLE_MAX);
-            sessions.idle.drain(..excess);
+        let Entry::Occupied(own) = sessions.of_jobs.entry(job) else { return };
+        let is_same = Arc::ptr_eq(&own.get().session, &session);
+        drop(session);
+
+        if is_same && !own.get().has_calls() {
+            let process = own.remove();
+            sessions.add_idle(process, self.idle_max);
         }
     }
 
-    /// Kills the process of `job`, or all processes, and waits until they have exited.
-    pub(crate) async fn end(&self, job: Option<JobId>) {
-        let ending: Vec<Arc<Session>> = match job {
-            Some(job) => self.sessions().of_jobs.remove(&job).into_iter().collect(),
-            None => {
-                let Sessions { of_jobs, idle } = std::mem::take(&mut *self.sessions());
-                of_jobs.into_values().chain(idle.into_iter().map(|(session, _)| session)).collect()
-            }
-        };
-        ending.iter().for_each(|session| session.stop(Reason::JobLeft));
-        for session in ending {
-            session.ended().await;
+    /// Completes when no code of `job` runs any more. Its process is killed, unless it only waited and can take another job.
+    pub(crate) async fn leave(&self, job: JobId) {
+        let Some(process) = self.sessions().of_jobs.remove(&job) else { return };
+        if !process.has_calls() && process.session.release().await {
+            self.sessions().add_idle(process, self.idle_max);
+            return;
+        }
+
+        process.session.stop(Reason::JobLeft);
+        process.session.ended().await;
+    }
+
+    /// Kills all processes, and waits until they have exited.
+    pub(crate) async fn end_all(&self) {
+        let Sessions { of_jobs, idle } = std::mem::take(&mut *self.sessions());
+        let ending: Vec<Leased> = of_jobs.into_values().chain(idle).collect();
+        ending.iter().for_each(|process| process.session.stop(Reason::JobLeft));
+        for process in ending {
+            process.session.ended().await;
         }
     }
 

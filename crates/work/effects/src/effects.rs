@@ -237,7 +237,7 @@ impl Effects {
         let grpc = GrpcClient::new(http.clone(), local.clone(), tls.clone());
         let messages = Messages::new(http.clone(), &tls);
         let processes = Arc::new(Processes::new(&options, http.clone()));
-        let tools = Tools::new(&options, http.clone());
+        let tools = Tools::new(&options, http.clone(), processes.guards.clone());
         let responses = ResponseMemory::new(options.capacity.response_bytes);
         let servers = options.tools.words();
         let has_files = options.tools.has_standard_files();
@@ -253,7 +253,7 @@ impl Effects {
             grpc,
             messages,
             resources,
-            code: Code::new(Arc::clone(&processes)),
+            code: Code::new(Arc::clone(&processes), options.capacity.idle_code),
             processes,
             tools,
             functions,
@@ -474,16 +474,16 @@ impl Effects {
         self.inner.processes.end_detached(Some(job)).await;
     }
 
-    /// Stops the code and the tool servers of `job`, and waits until they have exited.
+    /// Stops the code and the tool servers of `job`, and waits until none of them runs.
     pub async fn end_tools(&self, job: JobId) {
-        self.inner.code.end(Some(job)).await;
+        self.inner.code.leave(job).await;
         self.inner.tools.end(Some(job)).await;
     }
 
     /// Ends all tool servers and detached processes, waits until they have exited, and closes all subscriptions.
     pub async fn end_all(&self) {
         self.inner.messages.end(None);
-        self.inner.code.end(None).await;
+        self.inner.code.end_all().await;
         self.inner.tools.end(None).await;
         self.inner.processes.end_detached(None).await;
     }

@@ -1,4 +1,5 @@
-//! The guard: a second process of this binary that owns one child process and all its descendants.
+//! The guard: a second process of this binary that owns one child process and all its descendants. On Linux, it then waits
+//! for the next child, without its lock.
 //!
 //! A guard has its own process group, a lock that the next start of its node can wait for, and two pipes to the process
 //! that started it. It kills the child and all descendants when the lease ends, when its starter requests this or

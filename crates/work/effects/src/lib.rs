@@ -38,7 +38,7 @@ mod uploads;
 /// Whether this program is built with Kafka. Its robots then have the capability `kafka`.
 pub const SPEAKS_KAFKA: bool = cfg!(feature = "kafka");
 
-pub use capacity::Capacity;
+pub use capacity::{Capacity, IdleCode};
 pub use code::CodeDefinitions;
 pub use fleet_code::language_of;
 pub use fleet_effect_api::{

@@ -22,6 +22,8 @@ pub(crate) use system::{
 
 /// Whether a process can be asked to stop. On Windows, every signal kills it.
 pub(crate) const HAS_STOP_SIGNAL: bool = cfg!(unix);
+/// Whether a guard may serve another child after its first one. On Windows, its end also cleans up the desktop.
+pub(crate) const REUSES_GUARDS: bool = cfg!(unix);
 
 impl Account {
     /// Its home folder, unless it has none of its own.
@@ -76,6 +78,9 @@ pub(crate) struct Terms<'a> {
     pub(crate) is_background: bool,
     /// Its sandbox.
     pub(crate) confinement: Option<&'a crate::sandbox::Confinement>,
+    /// The time after which it must not start.
+    #[cfg_attr(windows, expect(dead_code))]
+    pub(crate) lease_end: fleet_core::BootInstant,
 }
 
 /// This process's ends of the child's three streams.

@@ -9,6 +9,7 @@ mod code_process;
 mod container;
 mod engine;
 mod guarded;
+mod guards;
 mod live;
 mod log;
 mod outcome;
@@ -49,6 +50,7 @@ pub(crate) use code_process::{CodeProcess, CodeRole, ProcessIds, Written, broken
 pub use container::engine_variables;
 use engine::Engine;
 use guarded::{ChildEvent, Guarded};
+pub(crate) use guards::Guards;
 use live::LiveOutput;
 pub use live::{OutputReceiver, ProcessRun};
 pub(crate) use log::EffectLog;
@@ -67,6 +69,7 @@ pub(crate) struct Processes {
     http: HttpClient,
     local: LocalFiles,
     engine: Engine,
+    pub(crate) guards: Guards,
     /// The places for the programs that tasks wait for.
     pub(crate) places: Budget,
     detached: Arc<Mutex<Detached>>,
@@ -84,7 +87,8 @@ impl Processes {
     pub(crate) fn new(options: &Options, http: HttpClient) -> Self {
         let (local, engine) = (LocalFiles::new(options), Engine::default());
         let places = Budget::new(options.capacity.programs);
-        Self { options: options.clone(), http, local, engine, places, detached: Arc::default() }
+        let guards = Guards::new(options.guard_dir.clone());
+        Self { options: options.clone(), http, local, engine, guards, places, detached: Arc::default() }
     }
 
     /// The name of the robot's site.
@@ -228,7 +232,7 @@ impl Processes {
         launch: Launch,
         mask: &Mask,
     ) -> EffectReport {
-        let mut guarded = match Guarded::start(self.options.guard_dir.as_deref(), launch).await {
+        let mut guarded = match Guarded::start(&self.guards, launch).await {
             Ok(guarded) => guarded,
             Err(error) => return EffectReport::of(Outcome::Err(guard_error(&error))),
         };
@@ -282,7 +286,7 @@ impl Processes {
         context.grace = Grace::NEVER;
         context.deadline = None;
         let started = async {
-            let mut guarded = Guarded::start(self.options.guard_dir.as_deref(), launch).await?;
+            let mut guarded = Guarded::start(&self.guards, launch).await?;
             guarded.next_event().await.map(|event| (guarded, event))
         };
         match started.await {

@@ -25,6 +25,7 @@ pub(crate) use self::installed::ServerNeeds;
 use self::session::{Call, Session};
 use crate::effects::{Options, while_allowed};
 use crate::http::HttpClient;
+use crate::process::Guards;
 use crate::secrets::Mask;
 
 /// Largest message of a server, bytes: its files in Base64, and its result as text and as JSON.
@@ -42,8 +43,8 @@ pub(crate) struct Tools {
 
 impl Tools {
     /// No sessions yet.
-    pub(crate) fn new(options: &Options, http: HttpClient) -> Self {
-        Self { connector: Arc::new(Connector { options: options.clone(), http }), slots: Mutex::default() }
+    pub(crate) fn new(options: &Options, http: HttpClient, guards: Guards) -> Self {
+        Self { connector: Arc::new(Connector { options: options.clone(), http, guards }), slots: Mutex::default() }
     }
 
     /// Runs `request` until `deadline`. `mask` removes secrets from this and all later results of the session.

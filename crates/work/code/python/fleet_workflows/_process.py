@@ -27,6 +27,8 @@ _EXIT_SECONDS_MAX = 1
 # Only the exit status reports their problems, because a text may have the secrets of any job.
 _HOOK_FAILED = 70
 _HOOK_CUT_OFF = 71
+# The function of a released job stays on the stack for ever, so that none of its code runs again. This limits the stack.
+_RELEASED_JOBS_MAX = 50
 
 
 def main(first: Message, messages: IO[bytes]) -> NoReturn:
@@ -68,6 +70,15 @@ def _may_start_python(source: str) -> bool:
     return has_workers or "sys.executable" in source
 
 
+def _depth_of_stack() -> int:
+    frame = sys._getframe()
+    depth = 0
+    while frame.f_back:
+        frame = frame.f_back
+        depth += 1
+    return depth
+
+
 def _exit_after_hooks() -> NoReturn:
     """Lets libraries flush their buffers. No hook, thread or worker process may keep this process alive."""
     has_failed = False
@@ -100,6 +111,8 @@ class _Process:
         self._imported = Context()
         self._mentions_chance = False
         self._threads_of_import: list[Thread] = []
+        self._released_jobs = 0
+        self._frames_of_released_jobs = 0
 
     def prepare(self, message: Message) -> None:
         """Answers `pack`, `install` or `load`."""
@@ -150,9 +163,28 @@ class _Process:
             results = self._receive_results()
             assert self._run is not None, "`start` must precede `advance`"
             turn = self._run.execute(Job(self._run), results)
-            # The robot then ends this process, so that nothing acts during a later job.
-            has_leftovers = self._report_own_threads(self._run) or late_timers or _has_children()
-            self._send({"type": "turn"} | turn | ({"hasChildren": True} if has_leftovers else {}))
+            self._send({"type": "turn"} | turn | ({"hasChildren": True} if self._has_leftovers(self._run) else {}))
+
+    def _has_leftovers(self, run: Run) -> bool:
+        """Whether something could act during a later job. The robot then ends this process."""
+        return bool(self._report_own_threads(run) or late_timers or _has_children())
+
+    def _release(self) -> None:
+        """Tells the robot whether later jobs may run on top of the function that waits."""
+        assert self._run is not None, "`start` must precede `release`"
+        self._released_jobs += 1
+        # The exception that the function handles would become the context of the exceptions of later jobs.
+        is_in_handler = sys.exception() is not None
+        is_spent = is_in_handler or self._released_jobs > _RELEASED_JOBS_MAX
+        self._send({"type": "released", "hasChildren": is_spent or self._has_leftovers(self._run)})
+
+    def _serve_above_released_job(self) -> NoReturn:
+        """Later jobs may recurse as deeply as the first one."""
+        frames = _depth_of_stack()
+        # Python 3.11 also counts the calls through C, which have no frames.
+        sys.setrecursionlimit(sys.getrecursionlimit() + 2 * (frames - self._frames_of_released_jobs))
+        self._frames_of_released_jobs = frames
+        self.serve()
 
     def _report_own_threads(self, run: Run) -> bool:
         """Returns whether there are some. Those of libraries stay, because they serve pools and logs."""
@@ -187,8 +219,9 @@ class _Process:
                 case "start":
                     self._start(message)
                     if is_waiting:
-                        # The previous function stays on the stack for ever, so that none of its code runs again.
-                        self.serve()
+                        self._serve_above_released_job()
+                case "release":
+                    self._release()
                 case _:
                     self.prepare(message)
         _exit_after_hooks()

@@ -4,7 +4,8 @@ mod detached;
 mod driver;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
 
 use fleet_core::Digest;
 use fleet_effect_api::{EffectContext, EffectReport, Interruption, WorkflowAuthor};
@@ -16,6 +17,9 @@ pub(super) use self::driver::unexpected;
 use super::Code;
 use crate::secrets::Mask;
 
+/// How long a process may take to forget a job. It needs longer only if something blocks it.
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(3);
+
 /// A turn or a step.
 pub(super) struct Call {
     pub(super) context: EffectContext,
@@ -23,7 +27,22 @@ pub(super) struct Call {
     pub(super) mask: Mask,
 }
 
-type Order = (Call, oneshot::Sender<Answer>);
+enum Order {
+    Call(Box<Call>, oneshot::Sender<Answer>),
+    /// The job has left the robot. The response says whether the process can take another one.
+    Release(oneshot::Sender<bool>),
+}
+
+/// What the handle and the task of a process both use.
+#[derive(Debug, Default)]
+struct Shared {
+    /// Whether the process only finishes its running steps.
+    is_retiring: AtomicBool,
+    /// Tells the task that the grace period of a step has begun.
+    interrupted: Notify,
+    /// The memory that the process had when it last became idle.
+    memory_bytes: AtomicU64,
+}
 
 /// How a call has ended.
 pub(super) enum Answer {
@@ -50,10 +69,7 @@ pub(super) struct Session {
     /// Closed when the process has exited.
     orders: mpsc::Sender<Order>,
     reason: watch::Sender<Option<Reason>>,
-    /// Whether the process only finishes its running steps.
-    is_retiring: Arc<AtomicBool>,
-    /// Tells the process's task that the grace period of a step has begun.
-    interrupted: Arc<Notify>,
+    shared: Arc<Shared>,
     program: Digest,
     /// The namespace of its sandbox, and the author that decides about its folders.
     rights: Option<(String, WorkflowAuthor)>,
@@ -64,24 +80,10 @@ impl Session {
     pub(super) fn start(code: &Code, context: &EffectContext, request: &CodeRequest) -> Self {
         let (orders, receiver) = mpsc::channel(1);
         let (reason, stopped) = watch::channel(None);
-        let is_retiring = Arc::default();
-        let interrupted = Arc::new(Notify::new());
-        tokio::spawn(driver::run(
-            Arc::clone(&code.processes),
-            Arc::clone(&code.starts),
-            receiver,
-            stopped,
-            Arc::clone(&is_retiring),
-            Arc::clone(&interrupted),
-        ));
-        Self {
-            orders,
-            reason,
-            is_retiring,
-            interrupted,
-            program: request.past.program.digest,
-            rights: rights_of(context),
-        }
+        let shared = Arc::<Shared>::default();
+        let (processes, starts) = (Arc::clone(&code.processes), Arc::clone(&code.starts));
+        tokio::spawn(driver::run(processes, starts, receiver, stopped, Arc::clone(&shared)));
+        Self { orders, reason, shared, program: request.past.program.digest, rights: rights_of(context) }
     }
 
     /// Whether the process has the code of `request`, and the rights of its job.
@@ -91,7 +93,19 @@ impl Session {
 
     pub(super) fn call(&self, call: Call) -> Pending<'_> {
         let (reply, answer) = oneshot::channel();
-        Pending { session: self, order: Some((call, reply)), answer, is_sent: false }
+        Pending { session: self, unsent: Some((Box::new(call), reply)), answer, is_sent: false }
+    }
+
+    /// Makes the process forget its job, which has no open call. Returns whether it can take another job.
+    pub(super) async fn release(&self) -> bool {
+        let (reply, is_free) = oneshot::channel();
+        let exchange = async { self.orders.send(Order::Release(reply)).await.is_ok() && is_free.await == Ok(true) };
+        tokio::time::timeout(RELEASE_TIMEOUT, exchange).await == Ok(true)
+    }
+
+    /// The memory of the process, if it is idle.
+    pub(super) fn memory_bytes(&self) -> u64 {
+        self.shared.memory_bytes.load(Ordering::Acquire)
     }
 
     /// Kills the process.
@@ -106,7 +120,7 @@ impl Session {
 
     /// Whether a step has timed out or was stopped in the process. It takes no further call, and ends with its other steps.
     pub(super) fn is_retiring(&self) -> bool {
-        self.is_retiring.load(Ordering::Acquire)
+        self.shared.is_retiring.load(Ordering::Acquire)
     }
 
     pub(super) fn has_ended(&self) -> bool {
@@ -126,7 +140,7 @@ fn rights_of(context: &EffectContext) -> Option<(String, WorkflowAuthor)> {
 /// A call without an answer. Dropping it after it was sent kills the process.
 pub(super) struct Pending<'a> {
     session: &'a Session,
-    order: Option<Order>,
+    unsent: Option<(Box<Call>, oneshot::Sender<Answer>)>,
     answer: oneshot::Receiver<Answer>,
     is_sent: bool,
 }
@@ -134,16 +148,16 @@ pub(super) struct Pending<'a> {
 impl Pending<'_> {
     /// Sends the call and returns its answer. `None` if the process has ended before the call began.
     pub(super) async fn answer(&mut self) -> Option<Answer> {
-        let order = self.order.take()?;
-        let mut grace = order.0.context.grace.clone();
-        self.session.orders.send(order).await.ok()?;
+        let (call, reply) = self.unsent.take()?;
+        let mut grace = call.context.grace.clone();
+        self.session.orders.send(Order::Call(call, reply)).await.ok()?;
         self.is_sent = true;
 
         let answer = tokio::select! {
             biased;
             answer = &mut self.answer => answer.ok(),
             () = grace.begun() => {
-                self.session.interrupted.notify_one();
+                self.session.shared.interrupted.notify_one();
                 (&mut self.answer).await.ok()
             }
         };

@@ -26,7 +26,9 @@ const KIND_STDERR: u8 = 2;
 /// From the starter to its guard.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) enum ToGuard {
-    /// Start this child. The first message, sent once.
+    /// Take the lock, and respond with `Ready`. The first message for each child.
+    Prepare,
+    /// Start this child.
     Start(Box<Launch>),
     /// The lease now ends at this time.
     Renew(BootInstant),
@@ -141,7 +143,7 @@ pub(crate) enum FromGuard {
     Output(Stream, Vec<u8>),
     /// A doubt about the child's result.
     Warning(ProcessWarning),
-    /// The child and its descendants have exited. The last message, sent once.
+    /// The child and its descendants have exited. The last message for that child.
     Ended(Ending),
 }
 

@@ -24,22 +24,33 @@ const SIGTERM_CODE: i32 = 128 + SIGTERM;
 /// How much later than its child a guard may get the signal of a shutdown.
 const SIGNAL_DELAY: Duration = Duration::from_millis(100);
 /// Largest single read from the child, bytes.
-const READ_BYTES: usize = 16 * 1024;
+const READ_BYTES: usize = 64 * 1024;
 /// Most reads from a pipe whose writers have exited: the capacity of a pipe without privileges, see `pipe(7)`.
 const LAST_READS_MAX: usize = 1024 * 1024 / READ_BYTES;
 
-/// Runs a guard from its first message to its last.
+/// Runs a guard, for one child after the other, until its starter closes the pipe.
 pub(crate) async fn guard(lock_path: Option<PathBuf>) -> io::Result<()> {
-    let _lock = lock_path.as_deref().map(super::lock::share).transpose()?;
-    // While they are watched, the signals of a shutdown do not end this process. Only its starter decides about the child.
+    let (mut orders, mut reports) = link::open()?;
+    // All other orders are late ones for the previous child.
+    while let Some(order) = orders.next().await {
+        if order == ToGuard::Prepare {
+            guard_child(lock_path.as_deref(), &mut orders, &mut reports).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Guards one child, from `Ready` to `Ended`.
+async fn guard_child(lock_path: Option<&Path>, orders: &mut Orders, reports: &mut Reports) -> io::Result<()> {
+    let _lock = lock_path.map(super::lock::share).transpose()?;
+    // Once they are watched, the signals of a shutdown do not end this process. Only its starter decides about the child.
     let mut terminations = platform::termination_requests()?;
 
-    let (mut orders, mut reports) = link::open()?;
     reports.queue(&FromGuard::Ready);
     reports.write_all().await;
     let Some(ToGuard::Start(mut launch)) = orders.next().await else { return Ok(()) };
-    let ending = match prepare(&mut launch, lock_path.as_deref().and_then(Path::parent)) {
-        Ok(prepared) => watch(*launch, prepared, &mut orders, &mut reports).await?,
+    let ending = match prepare(&mut launch, lock_path.and_then(Path::parent)) {
+        Ok(prepared) => watch(*launch, prepared, orders, reports).await?,
         Err(message) => Ending::NotStarted(message),
     };
 
@@ -49,9 +60,8 @@ pub(crate) async fn guard(lock_path: Option<PathBuf>) -> io::Result<()> {
     let ending = if is_shut_down { Ending::ShutDown } else { ending };
 
     reports.queue(&FromGuard::Ended(ending));
-    // The starter may have exited.
-    let _ = tokio::time::timeout(LAST_REPORT_TIMEOUT, reports.write_all()).await;
-    Ok(())
+    // A starter that has stopped reading would wait for this report for ever, unless the guard exits.
+    Ok(tokio::time::timeout(LAST_REPORT_TIMEOUT, reports.write_all()).await?)
 }
 
 /// The preparations for starting the child.
@@ -109,12 +119,14 @@ async fn watch(launch: Launch, prepared: Prepared, orders: &mut Orders, reports:
         limits: launch.limits,
         is_background: launch.is_background,
         confinement: launch.confinement.as_ref(),
+        lease_end: launch.lease_end,
     };
     let started = Tree::start(program, &prepared.arguments, &launch.environment, terms, work_dir, launch.captures);
     let (mut tree, streams) = match started {
         Ok(started) => started,
         Err(error) => return Ok(Ending::NotStarted(format!("cannot start `{}`: {error}", program.display()))),
     };
+    state.check_lease(SystemClock.boot_now());
     reports.queue(&FromGuard::Started { process_id: tree.process_id() });
     let mut input = Input::open(streams.stdin, launch.stdin.into_bytes(), launch.keeps_stdin);
     let output = |pipe, stream| Output {
@@ -135,7 +147,7 @@ async fn watch(launch: Launch, prepared: Prepared, orders: &mut Orders, reports:
                 Some(ToGuard::CloseInput) => input.close(),
                 Some(ToGuard::Signal(name)) => tree.ask_to_stop(&name),
                 Some(ToGuard::End) => state.end(Ending::Asked),
-                Some(ToGuard::Start(_)) | None => state.end(Ending::StarterGone),
+                Some(ToGuard::Prepare | ToGuard::Start(_)) | None => state.end(Ending::StarterGone),
             },
             () = alarm.fired() => state.check_lease(SystemClock.boot_now()),
             status = tree.exited() => state.end(ending_of(status?)),

@@ -69,6 +69,12 @@ impl Process {
         Some(String::from_utf8_lossy(&bytes).into_owned())
     }
 
+    /// The memory of the process `id` that no file backs. `None` if it has exited.
+    pub(crate) fn private_bytes(id: i32) -> Option<u64> {
+        let status = fs::read(format!("/proc/{id}/status")).ok()?;
+        kibibytes(&String::from_utf8_lossy(&status), "RssAnon:")
+    }
+
     /// Its share in the machine's memory: a page that several processes use counts once for all of them. For a process of
     /// another user, Linux tells only the sum of its pages. `None` if it has exited.
     pub fn memory_bytes(&self) -> Option<u64> {

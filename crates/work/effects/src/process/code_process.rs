@@ -19,6 +19,7 @@ use super::plan::{self, EffectIdentity, JOB_VARIABLE, KEY_VARIABLE, Server};
 use super::resident::Resident;
 use super::{Processes, container, outcome};
 use crate::guard::protocol::{Ending, Launch, Stream};
+use crate::kernel::Process;
 use crate::sandbox::INDEX_SETTINGS;
 use crate::secrets::Mask;
 use crate::tools::MESSAGE_BYTES_MAX;
@@ -30,6 +31,8 @@ const PART_BYTES: usize = 1024 * 1024;
 const SHORT_BYTES_MAX: usize = 256 * 1024;
 /// How long a process may take to exit. It limits its exit hooks to one second itself, unless they block it.
 const EXIT_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// Assumed for a process in a container.
+const UNKNOWN_MEMORY_BYTES: u64 = 128 * 1024 * 1024;
 /// The exit statuses with which both packages report on their exit hooks.
 const HOOK_FAILED: i32 = 70;
 const HOOK_CUT_OFF: i32 = 71;
@@ -118,7 +121,7 @@ impl Processes {
         };
         // The process serves many effects and jobs.
         launch.environment.retain(|(name, _)| name != KEY_VARIABLE && name != JOB_VARIABLE);
-        let process = Resident::start(self.options.guard_dir.as_deref(), launch, lease).await?;
+        let process = Resident::start(&self.guards, launch, lease).await?;
         Ok(CodeProcess { process, reading: None, stderr: Captured::default(), is_in_container: image.is_some() })
     }
 
@@ -234,6 +237,11 @@ impl CodeProcess {
 
         let guarded = &self.process.guarded;
         Some(ProcessIds { guard: guarded.guard_id()?, child: guarded.process_id()? })
+    }
+
+    /// The memory that the interpreter shares with no other process, or an estimate.
+    pub(crate) fn memory_bytes(&self) -> u64 {
+        self.ids().and_then(|ids| Process::private_bytes(ids.child)).unwrap_or(UNKNOWN_MEMORY_BYTES)
     }
 
     /// Lets the process live within `lease` from now on.

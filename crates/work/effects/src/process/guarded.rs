@@ -1,34 +1,25 @@
-//! The starter's side of a guard: its process, its pipes and its messages.
+//! One child under a guard, as its starter sees it: the orders for the child, its output and its end.
 
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use fleet_core::BootInstant;
 use fleet_workflow::machine::event::ProcessWarning;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::process::{Child, ChildStdin, ChildStdout};
 
-use crate::guard::protocol::{Decoder, Ending, FromGuard, Launch, Removal, Stream, ToGuard, encode_to_guard};
+use crate::guard::protocol::{Ending, FromGuard, Launch, Removal, Stream, ToGuard};
 use crate::guard::removal;
+use crate::platform;
 use crate::process::captured::Captured;
+use crate::process::guards::{Guard, Guards};
 use crate::process::live::LiveOutput;
-use crate::{guard, platform};
 
-/// Largest single read from a guard, bytes.
-const READ_BYTES: usize = 16 * 1024;
-
-/// A guard and the output of its child. Dropping it closes the pipe, which ends the child.
+/// A child and its output. Dropping it ends the child.
 #[derive(Debug)]
 pub(crate) struct Guarded {
-    process: Child,
-    orders: ChildStdin,
-    /// The rest of orders whose writing was cancelled. Without it, the guard would misread the next order.
-    unsent: Vec<u8>,
-    reports: ChildStdout,
-    buffer: Box<[u8]>,
-    decoder: Decoder,
+    /// `None` after the child has ended, because the guard may then have another one.
+    guard: Option<Guard>,
+    guards: Guards,
     process_id: Option<i32>,
-    guard_dir: Option<PathBuf>,
     /// The removal that the guard has to run at the end, and its environment.
     removal: Option<(Removal, Vec<(String, String)>)>,
     /// Receives the child's output while it runs.
@@ -53,31 +44,18 @@ pub(crate) enum ChildEvent {
 }
 
 impl Guarded {
-    /// Starts a guard, waits until it holds its lock, and sends it `launch`.
-    pub(crate) async fn start(guard_dir: Option<&Path>, launch: Launch) -> io::Result<Self> {
-        let mut process = platform::start_guard(&guard::arguments(guard_dir))?;
-        let (Some(orders), Some(reports)) = (process.stdin.take(), process.stdout.take()) else {
-            return Err(io::Error::other("the guard has no pipes"));
-        };
+    /// Sends `launch` to one of `guards`, when that holds its lock.
+    pub(crate) async fn start(guards: &Guards, launch: Launch) -> io::Result<Self> {
         let mut guarded = Self {
-            process,
-            orders,
-            unsent: Vec::new(),
-            reports,
-            buffer: vec![0; READ_BYTES].into_boxed_slice(),
-            decoder: Decoder::default(),
+            guard: Some(guards.take().await?),
+            guards: guards.clone(),
             process_id: None,
-            guard_dir: guard_dir.map(Path::to_owned),
             removal: launch.removal.clone().map(|removal| (removal, launch.environment.clone())),
             live: None,
             stdout: Captured::default(),
             stderr: Captured::default(),
             warnings: Vec::new(),
         };
-        match guarded.receive().await? {
-            Some(FromGuard::Ready) => {}
-            _ => return Err(io::Error::other("the guard could not take its lock")),
-        }
         guarded.order(&ToGuard::Start(Box::new(launch))).await?;
         Ok(guarded)
     }
@@ -110,7 +88,7 @@ impl Guarded {
 
     /// The id of the guard itself.
     pub(crate) fn guard_id(&self) -> Option<i32> {
-        self.process.id().map(u32::cast_signed)
+        self.guard.as_ref()?.process.id().map(u32::cast_signed)
     }
 
     /// Makes the guard kill the child and its descendants.
@@ -122,7 +100,8 @@ impl Guarded {
     /// removal. Cancel safe.
     pub(crate) async fn next_event(&mut self) -> io::Result<ChildEvent> {
         loop {
-            match self.receive().await {
+            let guard = self.guard.as_mut().ok_or_else(|| io::Error::other("the child has ended already"))?;
+            match guard.receive().await {
                 Ok(Some(FromGuard::Started { process_id })) => {
                     self.process_id = Some(process_id);
                     return Ok(ChildEvent::Started);
@@ -138,7 +117,11 @@ impl Guarded {
                     return Ok(ChildEvent::Output);
                 }
                 Ok(Some(FromGuard::Ended(ending))) => {
-                    self.removal = None;
+                    // The engine of a container may leave control groups below that of the guard.
+                    let was_container = self.removal.take().is_some();
+                    if let Some(guard) = self.guard.take().filter(|_| !was_container) {
+                        self.guards.keep(guard);
+                    }
                     return Ok(ChildEvent::Ended(ending));
                 }
                 Ok(Some(FromGuard::Warning(warning))) => self.warnings.push(warning),
@@ -156,13 +139,15 @@ impl Guarded {
     }
 
     async fn end_orphans(&mut self) {
-        let _ = self.process.start_kill();
+        if let Some(guard) = &mut self.guard {
+            let _ = guard.process.start_kill();
+        }
         if let Some(process_id) = self.process_id.take() {
             platform::kill_group(process_id);
         }
         if let Some((removal, environment)) = self.removal.take() {
             // A separate task continues if this future is dropped.
-            let folder = self.guard_dir.clone();
+            let folder = self.guards.dir().map(Path::to_owned);
             let removed =
                 tokio::spawn(async move { removal::remove_or_delay(folder.as_deref(), &removal, &environment).await });
             let _ = removed.await;
@@ -170,23 +155,9 @@ impl Guarded {
     }
 
     async fn order(&mut self, order: &ToGuard) -> io::Result<()> {
-        self.unsent.extend(encode_to_guard(order).map_err(io::Error::other)?);
-        while !self.unsent.is_empty() {
-            let written = self.orders.write(&self.unsent).await.inspect_err(|_| self.unsent.clear())?;
-            self.unsent.drain(..written);
-        }
-        Ok(())
-    }
-
-    async fn receive(&mut self) -> io::Result<Option<FromGuard>> {
-        loop {
-            if let Some(message) = self.decoder.next_from_guard().map_err(io::Error::other)? {
-                return Ok(Some(message));
-            }
-            match self.reports.read(&mut self.buffer).await? {
-                0 => return Ok(None),
-                count => self.decoder.push(&self.buffer[..count]),
-            }
+        match &mut self.guard {
+            Some(guard) => guard.order(order).await,
+            None => Ok(()),
         }
     }
 }

@@ -1,12 +1,10 @@
 //! A child process that serves many calls and writes one message per line: a tool server, or a process with code.
 
-use std::path::Path;
-
 use fleet_effect_api::Lease;
 use fleet_workflow::machine::event::ErrorObject;
 
-use super::guard_error;
 use super::guarded::{ChildEvent, Guarded};
+use super::{Guards, guard_error};
 use crate::guard::protocol::{Ending, Launch};
 
 /// A running process. Dropping it kills the process.
@@ -23,10 +21,10 @@ pub(super) struct Resident {
 
 impl Resident {
     /// Starts a process that lives within `lease`.
-    pub(super) async fn start(guard_dir: Option<&Path>, launch: Launch, lease: Lease) -> Result<Self, ErrorObject> {
+    pub(super) async fn start(guards: &Guards, launch: Launch, lease: Lease) -> Result<Self, ErrorObject> {
         // The limit applies to each message, not to all of them.
         let launch = Launch { results: Vec::new(), keeps_stdin: true, ..launch };
-        let guarded = Guarded::start(guard_dir, launch).await.map_err(|why| guard_error(&why))?;
+        let guarded = Guarded::start(guards, launch).await.map_err(|why| guard_error(&why))?;
         Ok(Self { guarded, lease, pending: Vec::new(), searched: 0, ending: None })
     }
 

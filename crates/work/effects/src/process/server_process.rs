@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::live::{LiveOutput, OutputReceiver};
 use super::plan::{self, EffectIdentity, Server};
 use super::resident::Resident;
-use super::{EXIT_TIMEOUT, outcome};
+use super::{EXIT_TIMEOUT, Guards, outcome};
 use crate::effects::Options;
 use crate::guard::protocol::{Ending, Launch};
 use crate::secrets::Mask;
@@ -26,6 +26,7 @@ impl ServerProcess {
     /// Starts `server` with a temporary folder of its own.
     pub(crate) async fn start(
         options: &Options,
+        guards: &Guards,
         context: &EffectContext,
         server: Server<'_>,
         needs: ServerNeeds,
@@ -44,7 +45,7 @@ impl ServerProcess {
             confinement.desktop = needs.desktop;
             confinement.keeps_token = needs.keeps_token;
         }
-        let process = Resident::start(options.guard_dir.as_deref(), launch, context.lease.clone()).await?;
+        let process = Resident::start(guards, launch, context.lease.clone()).await?;
         Ok(Self { process, output: options.output.clone() })
     }
 

@@ -190,7 +190,8 @@ impl Supervisor {
             removal,
         };
         let mask = Mask::of(secrets.into_iter().map(Value::String).collect::<Vec<_>>().iter());
-        let guarded = Guarded::start(self.options.guard_dir.as_deref(), launch).await?;
+        // These processes start rarely, so no guard waits for the next one.
+        let guarded = Guarded::start(&super::Guards::new(self.options.guard_dir.clone()), launch).await?;
         Ok(Supervised { guarded, lease_end, streams: [MaskedStream::new(&mask), MaskedStream::new(&mask)], exit: None })
     }
 }

@@ -35,7 +35,7 @@ impl Processes {
             Err(error) => return EffectReport::of(Outcome::Err(error)),
         };
         let decode = outcome::decoding(context.interpreter);
-        let mut guarded = match Guarded::start(self.options.guard_dir.as_deref(), launch).await {
+        let mut guarded = match Guarded::start(&self.guards, launch).await {
             Ok(guarded) => guarded,
             Err(error) => return EffectReport::of(Outcome::Err(guard_error(&error))),
         };

@@ -327,6 +327,10 @@ impl Mask {
 
     /// Masks `value`, and in the keys of its objects the secrets with at least `in_keys_min` bytes.
     fn value(&self, value: &mut Value, in_keys_min: usize) {
+        if self.texts.is_empty() {
+            return;
+        }
+
         match value {
             Value::String(text) => self.text(text),
             Value::Number(number) if self.texts.contains(&number.to_string()) => {

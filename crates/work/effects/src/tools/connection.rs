@@ -1,7 +1,7 @@
 //! The connection to a tool server, a child process or a server over HTTP, with the handshake before its first call.
 
 use fleet_effect_api::{EffectContext, EffectReport};
-use fleet_tool_api::protocol::IDEMPOTENCY_KEY;
+use fleet_tool_api::protocol::{IDEMPOTENCY_KEY, OMITS_TEXT};
 use fleet_tool_api::reserved;
 use fleet_workflow::machine::effect::call::{McpRequest, McpTransport};
 use fleet_workflow::machine::effect::tool::ToolRequest;
@@ -13,7 +13,7 @@ use crate::effects::Options;
 use crate::files::LocalFiles;
 use crate::http::HttpClient;
 use crate::mcp::{self, RemoteSession};
-use crate::process::{Server, ServerProcess};
+use crate::process::{Guards, Server, ServerProcess};
 use crate::rpc;
 use crate::secrets::Mask;
 
@@ -27,6 +27,7 @@ const FIRST_CALL: u64 = 10;
 pub(super) struct Connector {
     pub(super) options: Options,
     pub(super) http: HttpClient,
+    pub(super) guards: Guards,
 }
 
 /// Why a request has no response.
@@ -91,7 +92,7 @@ impl Connector {
             (crate::BrowserDefaults::VARIABLE.to_owned(), serde_json::json!(self.options.browser).to_string());
         let environment = [server.environment, &[(reserved::VARIABLE.to_owned(), folders), browser]].concat();
         let server = Server { environment: &environment, ..server };
-        let process = ServerProcess::start(&self.options, context, server, needs).await?;
+        let process = ServerProcess::start(&self.options, &self.guards, context, server, needs).await?;
         Ok(Connection::over(Channel::Process(Box::new(process))))
     }
 }
@@ -127,6 +128,9 @@ impl Connection {
         let is_sessionless = self.generation == Some(Generation::Sessionless);
         let mut message = if is_sessionless { mcp::sessionless_call(&call) } else { mcp::call(&call) };
         message["params"]["arguments"] = request.arguments.expose().clone();
+        if request.transport.is_none() {
+            message["params"]["_meta"][OMITS_TEXT] = true.into();
+        }
         message["id"] = self.next_id.into();
         self.next_id += 1;
         self.send(&key, &message, is_sessionless, mask).await

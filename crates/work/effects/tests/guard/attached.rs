@@ -34,6 +34,7 @@ pub(crate) const CASES: &[Case] = &[
     ("dropped_run_ends_its_process", || block_on(dropped_run_ends_its_process())),
     ("killed_guard_ends_its_child", || block_on(killed_guard_ends_its_child())),
     ("guard_outlives_the_signal_of_a_shutdown", || block_on(guard_outlives_the_signal_of_a_shutdown())),
+    ("guard_serves_the_next_child_unless_it_has_died", || block_on(guard_serves_the_next_child_unless_it_has_died())),
     ("lock_shows_running_guards", || block_on(lock_shows_running_guards())),
     ("programs_of_one_job_wait_for_its_share", || block_on(programs_of_one_job_wait_for_its_share())),
 ];
@@ -382,6 +383,25 @@ async fn guard_outlives_the_signal_of_a_shutdown() {
     assert_eq!(ok(run("kill $PPID; sleep 0.3; echo saved").await), json!("saved\n"));
     assert_eq!(run("kill $PPID $$").await.outcome, Err(Interruption::LeaseEnded), "the outcome is unknown");
     assert_eq!(error(run("kill $$").await).title.as_deref(), Some("process failed"));
+}
+
+async fn guard_serves_the_next_child_unless_it_has_died() {
+    let fixture = Fixture::new();
+    let guard_and_variable = async |environment: Vec<(String, String)>| {
+        let request = shell(r#"printf '%s %s' $PPID "${X-}""#, ProcessReturn::Stdout);
+        let output = ok(fixture.run(ProcessRequest { environment: environment.into(), ..request }).await);
+        let (guard, variable) = output.as_str().unwrap().split_once(' ').unwrap();
+        (guard.parse::<i32>().unwrap(), variable.to_owned())
+    };
+
+    let (guard, variable) = guard_and_variable(vec![("X".to_owned(), "first".to_owned())]).await;
+    assert_eq!(variable, "first");
+    assert_eq!(guard_and_variable(Vec::new()).await, (guard, String::new()));
+    guard::wait_until_gone(fixture.directory.path(), Duration::from_secs(60)).await.expect("it waits without its lock");
+
+    let process = rustix::process::Pid::from_raw(guard).unwrap();
+    rustix::process::kill_process(process, rustix::process::Signal::KILL).unwrap();
+    assert_ne!(guard_and_variable(Vec::new()).await.0, guard);
 }
 
 async fn lock_shows_running_guards() {

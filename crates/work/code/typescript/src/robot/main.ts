@@ -23,6 +23,7 @@ type Message =
   | { type: 'advance'; results: Result[] }
   | ({ type: 'run' } & Attempt)
   | { type: 'stop'; name: string }
+  | { type: 'release' }
   | { type: 'ping' };
 
 class Session {
@@ -74,6 +75,8 @@ class Session {
       this.#respond({ type: 'pong' });
     } else if (message.type === 'stop') {
       this.#execution?.stoppers.get(message.name)?.();
+    } else if (message.type === 'release') {
+      this.#respond({ type: 'released', hasChildren: hasLeftovers() });
     } else if (message.type === 'start') {
       const workflow = this.#workflows.find(({ name }) => name === message.workflow);
       if (workflow === undefined) throw new Error(`the program has no workflow \`${message.workflow}\``);
@@ -82,7 +85,7 @@ class Session {
       this.#execution = new Execution(workflow, { ...message, folder: message.folder ?? this.#firstDirectory }, warn);
     } else if (message.type === 'advance' && this.#execution) {
       const turn = await this.#execution.advance(message.results);
-      const hasChildren = turn.end !== undefined && (mayHaveChildren() || hasLeftCallbacks());
+      const hasChildren = turn.end !== undefined && hasLeftovers();
       const hasStartedPrograms = turn.requests.some(({ cleanup }) => cleanup) && this.#hasStartedPrograms();
       const facts = { ...(hasChildren && { hasChildren }), ...(hasStartedPrograms && { hasStartedPrograms }) };
       this.#respond({ type: 'turn', ...turn, ...facts });
@@ -125,6 +128,11 @@ class Session {
   #send(message: object): void {
     this.#channel.write(`\n\x1e${JSON.stringify(message)}\n`);
   }
+}
+
+/** Whether something could act during a later job. The robot then ends this process. */
+function hasLeftovers(): boolean {
+  return mayHaveChildren() || hasLeftCallbacks();
 }
 
 /** Ends the process after an error that no message can report. */

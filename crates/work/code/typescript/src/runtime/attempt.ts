@@ -132,7 +132,7 @@ export async function runAttempt(
   const call = async (): Promise<Outcome> => {
     const { id: jobId, folder } = owner.start;
     const step = new Step(name, { ...attempt, jobId, folder, signal: stopper?.signal });
-    const returned = await body(step, structuredClone(input) as never);
+    const returned = await scopes.run(scope, async () => body(step, structuredClone(input) as never));
     const value = storedResult(returned, `step \`${name}\``);
     await finishWork(work, request, patienceMs(request, startedMs), false);
     // The robot masks the secrets in `read` in the result.
@@ -143,7 +143,8 @@ export async function runAttempt(
   const scope: Scope = { owner, step: name, request, work, fail, complain, race: () => work.race() };
   if (stopper) owner.stoppers.set(name, () => scopes.run(scope, () => stopper.abort(new Cancelled(name))));
   try {
-    return await Promise.race([stray.promise, scopes.run(scope, call)]);
+    // Watching a promise costs a stack trace, so only those of `body` are watched.
+    return await Promise.race([stray.promise, scopes.run({ ...scope, work: undefined }, call)]);
   } catch (error) {
     // A compensation must not overtake work that the function has left running. After a stray error, it may never end.
     if (stopper) await finishWork(work, request, isStray ? 0 : patienceMs(request, startedMs), true);

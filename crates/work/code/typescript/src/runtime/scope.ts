@@ -18,7 +18,7 @@ export interface Scope {
   /** The request of that step. */
   readonly request?: Request;
   /** The promises of that step's attempt. */
-  readonly work?: Work;
+  readonly work?: Work | undefined;
   /** Ends the step or the workflow with an error that its code cannot catch. */
   fail(error: unknown): void;
   /** Reports a broken rule. It fails a test, but a job only gets a warning. */

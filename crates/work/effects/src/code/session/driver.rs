@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use fleet_code::{End, FromProcess, Ledger, Package, ToProcess, Turn};
@@ -14,20 +14,19 @@ use fleet_workflow::machine::event::{ErrorObject, Notice, Outcome};
 use fleet_workflow::machine::secret::confidential_parts;
 use fleet_workflow::machine::step_of;
 use serde_json::Value;
-use tokio::sync::{Notify, Semaphore, mpsc, oneshot, watch};
+use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio::time::Instant;
 
 use super::detached::{self, Detached};
-use super::{Answer, Call, Order, Reason, lost};
+use super::{Answer, Call, Order, Reason, Shared, lost};
 use crate::guard::protocol::Stream;
 use crate::process::{CodeProcess, CodeRole, EffectLog, Processes, Written, broken};
 use crate::secrets::Mask;
 
-/// How long a process without a job waits for one.
-const IDLE: Duration = Duration::from_secs(10);
 /// The longest time for which a starting process keeps others from starting. It may be installing libraries.
 const START: Duration = Duration::from_secs(2);
-/// The age from which a process takes no further job, so that nothing piles up in it.
+/// The age from which a process takes no further job, so that nothing piles up in it. This also limits the age of what its
+/// modules have read during their import, such as the date or a token.
 const AGE_MAX: Duration = Duration::from_secs(300);
 /// After a timeout, the process lives on for its other steps. It is asked at this interval whether they can still run, and is
 /// killed if it has not answered by the next time.
@@ -75,10 +74,9 @@ struct Driver {
     ping_at: Option<Instant>,
     /// The questions in a row that it has not answered.
     open_pings: u32,
-    /// Whether a step was overdue.
-    is_retiring: Arc<AtomicBool>,
-    /// Notified when the grace period of a step has begun.
-    interrupted: Arc<Notify>,
+    shared: Arc<Shared>,
+    /// Whether the last turn has ended in good order, and the workflow function waits for a result.
+    is_waiting: bool,
     /// Whether the process repeats earlier turns, whose output is in the log already.
     is_replaying: bool,
     /// The secrets of all calls so far.
@@ -91,10 +89,9 @@ pub(super) async fn run(
     starts: Arc<Semaphore>,
     mut orders: mpsc::Receiver<Order>,
     mut stopped: watch::Receiver<Option<Reason>>,
-    is_retiring: Arc<AtomicBool>,
-    interrupted: Arc<Notify>,
+    shared: Arc<Shared>,
 ) {
-    let mut driver = Driver::new(processes, starts, is_retiring, interrupted);
+    let mut driver = Driver::new(processes, starts, shared);
     let mut served = tokio::select! {
         biased;
         _ = stopped.changed() => Ok(()),
@@ -124,12 +121,7 @@ pub(super) async fn run(
 }
 
 impl Driver {
-    fn new(
-        processes: Arc<Processes>,
-        starts: Arc<Semaphore>,
-        is_retiring: Arc<AtomicBool>,
-        interrupted: Arc<Notify>,
-    ) -> Self {
+    fn new(processes: Arc<Processes>, starts: Arc<Semaphore>, shared: Arc<Shared>) -> Self {
         Self {
             processes,
             starts,
@@ -143,8 +135,8 @@ impl Driver {
             overdue: BTreeMap::new(),
             ping_at: None,
             open_pings: 0,
-            is_retiring,
-            interrupted,
+            shared,
+            is_waiting: false,
             is_replaying: false,
             mask: Mask::default(),
         }
@@ -154,7 +146,8 @@ impl Driver {
     async fn serve(&mut self, orders: &mut mpsc::Receiver<Order>) -> Result<(), ErrorObject> {
         while !self.has_retired() {
             let is_started = self.process.is_some();
-            let is_idle = self.job.is_none();
+            let is_idle = is_started && self.job.is_none();
+            let too_old_at = self.started + AGE_MAX;
             tokio::select! {
                 biased;
                 // A process that has died must not take a call.
@@ -162,13 +155,45 @@ impl Driver {
                 order = orders.recv() => match order {
                     // Without an answer, the call goes to a new process.
                     Some(_) if self.ping_at.is_some() => {}
-                    Some((call, reply)) => Box::pin(self.begin(call, reply)).await?,
+                    Some(Order::Call(call, reply)) => Box::pin(self.begin(*call, reply)).await?,
+                    Some(Order::Release(reply)) => {
+                        let _ = reply.send(self.release().await?);
+                    }
                     None => return Ok(()),
                 },
-                () = tokio::time::sleep(IDLE), if is_idle => return Ok(()),
+                () = tokio::time::sleep_until(too_old_at), if is_idle => return Ok(()),
             }
         }
         Ok(())
+    }
+
+    /// Makes the process forget a job that waits. Returns whether it can take another job.
+    async fn release(&mut self) -> Result<bool, ErrorObject> {
+        if !self.is_waiting || !self.is_reusable() {
+            return Ok(false);
+        }
+
+        self.send(&ToProcess::Release).await?;
+        match self.receive().await? {
+            FromProcess::Released { has_children: true } => Ok(false),
+            FromProcess::Released { has_children: false } => {
+                self.become_idle();
+                Ok(true)
+            }
+            other => Err(unexpected(other)),
+        }
+    }
+
+    /// Whether nothing that the robot knows keeps the process from taking another job.
+    fn is_reusable(&self) -> bool {
+        self.steps.is_empty() && self.ping_at.is_none() && self.started.elapsed() < AGE_MAX
+    }
+
+    fn become_idle(&mut self) {
+        self.job = None;
+        self.is_waiting = false;
+        let memory_bytes = self.process.as_ref().map_or(0, CodeProcess::memory_bytes);
+        self.shared.memory_bytes.store(memory_bytes, Ordering::Release);
     }
 
     /// Whether a step is overdue, and the process need not wait for others any more.
@@ -375,6 +400,7 @@ impl Driver {
     }
 
     async fn run_turn(&mut self, context: &EffectContext, past: &Past) -> Result<(), ErrorObject> {
+        self.is_waiting = false;
         let message = self.ledger.advance(past);
         let turn = self.turn(&message).await?;
         let semantics = Semantics::of(context.interpreter);
@@ -407,8 +433,7 @@ impl Driver {
             self.warn_about_detached_processes(has_started_programs).await;
         }
 
-        let is_quiet = !has_children && self.steps.is_empty() && self.ping_at.is_none();
-        let is_clean = end.is_some() && is_quiet && self.started.elapsed() < AGE_MAX;
+        let has_ended = end.is_some();
         let completes = unread.is_none() && matches!(end, Some(End(Ok(_))));
         let outcome = self.ledger.turn(past, requests, &left, end, unread);
         self.warn_about_failed_compensations(past);
@@ -421,8 +446,12 @@ impl Driver {
             self.log(None, Stream::Stderr, warning.as_bytes());
         }
 
-        let is_free = is_clean && matches!(outcome, Outcome::Ok(_));
-        self.job.take_if(|_| is_free);
+        let has_succeeded = matches!(outcome, Outcome::Ok(_));
+        self.is_waiting = has_succeeded && !has_ended;
+        let is_free = has_succeeded && has_ended && !has_children && self.is_reusable();
+        if is_free {
+            self.become_idle();
+        }
         if let Some(open) = self.current.take() {
             let open = Open { notices: self.ledger.with_replayed(notices), ..open };
             self.answer(open, if is_free { Answer::Completed } else { Answer::Report }, Ok(outcome));
@@ -468,10 +497,10 @@ impl Driver {
             if self.has_retired() {
                 return Err(broken("a step has timed out".to_owned()));
             }
-            let interrupted = Arc::clone(&self.interrupted);
+            let shared = Arc::clone(&self.shared);
             let written = tokio::select! {
                 biased;
-                () = interrupted.notified() => {
+                () = shared.interrupted.notified() => {
                     self.stop_next_step().await?;
                     continue;
                 }
@@ -520,7 +549,7 @@ impl Driver {
         if open.is_stopped && matches!(outcome, Outcome::Err(_)) {
             // Its threads or callbacks may still run, and a compensation must not overtake them.
             self.overdue.insert(name, Open { failure: Some(outcome), ..open });
-            self.is_retiring.store(true, Ordering::Release);
+            self.shared.is_retiring.store(true, Ordering::Release);
             self.ping_at.get_or_insert_with(Instant::now);
             return;
         }
@@ -545,7 +574,7 @@ impl Driver {
         open.is_stopped = true;
 
         // One notification may stand for several steps.
-        self.interrupted.notify_one();
+        self.shared.interrupted.notify_one();
         self.send(&ToProcess::Stop { name: &name }).await
     }
 
@@ -574,7 +603,7 @@ impl Driver {
             steps.partition(|(_, open)| open.due.is_some_and(|own| own <= now));
         self.steps = running;
         self.overdue.extend(overdue);
-        self.is_retiring.store(true, Ordering::Release);
+        self.shared.is_retiring.store(true, Ordering::Release);
         if self.ping_at.is_none_or(|at| at <= now) && !self.steps.is_empty() {
             self.open_pings += 1;
             self.ping_at = Some(now + PING_EVERY);

@@ -10,7 +10,7 @@ use std::io;
 use std::os::fd::OwnedFd;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::Stdio;
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use fleet_workflow::machine::event::ProcessWarning;
@@ -47,12 +47,12 @@ pub(crate) struct Tree {
 }
 
 impl Tree {
-    /// Starts `program` in its own process group. It must be the first child of this process.
+    /// Starts `program` in its own process group. This process must have no other child.
     pub(crate) fn start(
         program: &Path,
         arguments: &[OsString],
         environment: &[(String, String)],
-        Terms { user, limits, is_background, confinement }: Terms<'_>,
+        Terms { user, limits, is_background, confinement, lease_end }: Terms<'_>,
         work_dir: Option<&Path>,
         captures: bool,
     ) -> io::Result<(Self, Streams)> {
@@ -62,6 +62,8 @@ impl Tree {
         let output = || if captures { Stdio::piped() } else { Stdio::null() };
         let (groups, is_limited) = (cgroups.join_files(), limits != Limits::default());
         let setup = launch::Setup {
+            parent: getpid().as_raw_pid(),
+            lease_end,
             user: user.cloned(),
             groups,
             is_limited,
@@ -69,13 +71,15 @@ impl Tree {
             work_dir: work_dir.filter(|_| user.is_some()).map(Path::to_owned),
             confinement: confinement.cloned(),
         };
-        let mut command = launch::command(program, environment, &setup)?;
-        command.args(arguments).stdin(Stdio::piped()).stdout(output()).stderr(output()).process_group(0);
-        if let Some(work_dir) = work_dir.filter(|_| user.is_none()) {
-            command.current_dir(work_dir);
-        }
+        let connect = |command: &mut Command| {
+            command.stdin(Stdio::piped()).stdout(output()).stderr(output()).process_group(0);
+            if let Some(work_dir) = work_dir.filter(|_| user.is_none()) {
+                command.current_dir(work_dir);
+            }
+        };
+
         let earlier_kills = kills_for_memory();
-        let mut child = command.spawn()?;
+        let mut child = launch::spawn(program, arguments, environment, &setup, connect)?;
         let streams = Streams {
             stdin: child.stdin.take().map(OwnedFd::from).map(pipe::Sender::from_owned_fd).transpose()?,
             stdout: child.stdout.take().map(OwnedFd::from).map(pipe::Receiver::from_owned_fd).transpose()?,
@@ -137,18 +141,18 @@ impl Tree {
     /// Kills all remaining processes and completes when they have exited.
     pub(crate) async fn end(&mut self) -> io::Result<()> {
         let (mut pause, pause_max) = KILL_PAUSE;
-        loop {
+        // Orphans become children of this process, so without a child there is no descendant.
+        while self.reap()? {
             self.kill();
-            if !self.reap()? {
-                self.cgroups = Cgroups::default();
-                return Ok(());
-            }
             // A killed process takes a moment to exit. Processes of other users cannot be killed, so the pause grows.
             tokio::select! {
                 _ = self.exits.recv() => {}
                 () = tokio::time::sleep(pause) => pause = (pause * 2).min(pause_max),
             }
         }
+
+        self.cgroups = Cgroups::default();
+        Ok(())
     }
 
     /// Reaps every child that has exited. Returns whether any child is left.
