@@ -73,6 +73,17 @@ async fn process_outlasts_a_parked_job(language: Language) {
     until_gone(&BTreeSet::from([process])).await;
 }
 
+async fn planned_stop_runs_exit_hooks(language: Language) {
+    let mut fleet = CodeFleet::start("hooks", language, 1).await;
+    fleet.deploy("processes").await;
+    let job = fleet.submit("test/hook", &json!({}), &[]).await;
+    let file: std::path::PathBuf = serde_json::from_value(fleet.output(&job).await).expect("it is a path");
+    assert!(!file.exists(), "the process waits for another job");
+
+    assert_eq!(fleet.cluster.nodes[0].terminate(JOB_BOUND).await, Some(0));
+    assert!(file.exists(), "the hook has not written {}", file.display());
+}
+
 async fn processes_are_reused_and_replaced(language: Language) {
     let fleet = CodeFleet::start("processes", language, 1).await;
     fleet.deploy("processes").await;
@@ -92,4 +103,9 @@ in_each_language! {
 in_each_language! {
     #[ignore = "needs Python 3.11 and Node.js 26"]
     process_outlasts_a_parked_job
+}
+
+in_each_language! {
+    #[ignore = "needs Python 3.11 and Node.js 26"]
+    planned_stop_runs_exit_hooks
 }

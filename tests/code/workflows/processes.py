@@ -1,10 +1,12 @@
 """Workflows that show what happens to their process."""
 
 import asyncio
+import atexit
 import os
 import signal
 import subprocess
 import time
+from pathlib import Path
 
 from fleet_workflows import Job, Step, StepError, workflow
 from outside import Outside, visit
@@ -45,6 +47,17 @@ def parking(job: Job, child: bool = False) -> list[list[int]]:
     before = job.step("before", process_ids, child)
     job.approve("wait")
     return [before, job.step("after", process_ids, False)]
+
+
+def add_hook(step: Step) -> str:
+    file = Path(os.environ["XDG_CACHE_HOME"], step.job_id)
+    atexit.register(file.touch)
+    return str(file)
+
+
+@workflow("test/hook", version="1.0.0")
+def hook(job: Job) -> str:
+    return job.step("add", add_hook)
 
 
 @workflow("test/restart", version="1.0.0")

@@ -1,5 +1,6 @@
 // Workflows that show what happens to their process.
 import { execSync, spawn } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { type Step, StepError, workflow } from 'fleet-workflows';
 import { type Input, type Outside, visit } from './outside.ts';
@@ -31,6 +32,14 @@ workflow('test/parking', '1.0.0', async (job, { child }: { child?: boolean }) =>
   await job.approve('wait');
   return [before, await job.step('after', () => [process.pid])];
 });
+
+workflow('test/hook', '1.0.0', (job) =>
+  job.step('add', (step) => {
+    const file = `${process.env.XDG_CACHE_HOME}/${step.jobId}`;
+    process.on('exit', () => writeFileSync(file, ''));
+    return file;
+  }),
+);
 
 workflow('test/restart', '1.0.0', async (job, { outside }: Input) => {
   const beside = job.step('beside', outlast, { input: outside });

@@ -1,4 +1,4 @@
-//! Safe functions for the calls of Windows that the standard library lacks. This is the only crate with `unsafe` code.
+//! Safe functions for the calls of Windows that the standard library lacks. This is all `unsafe` code for Windows.
 //!
 //! A function here wraps a few calls, and decides as little as possible. Only `sandbox` has a design of its own.
 //! On other systems the crate is empty.

@@ -38,6 +38,12 @@ pub struct IdleCode {
 }
 
 impl IdleCode {
+    /// Whether a process with these bytes of memory may stay after its job has parked. In Python, it keeps the data of that job,
+    /// also while it serves others.
+    pub(crate) fn has_room_after_parking(self, memory_bytes: u64) -> bool {
+        memory_bytes <= self.memory_bytes / 4
+    }
+
     /// For how many of the processes with these bytes of memory there is room, from the first. One always has room, or a large
     /// program would have to start for each job.
     pub(crate) fn room_for(self, processes: impl Iterator<Item = u64>) -> usize {
@@ -98,5 +104,8 @@ mod tests {
         assert_eq!(room(None, &[1; 40]), 16);
         assert_eq!(room(Some(60), &[1; 40]), 1);
         assert_eq!(room(None, &[]), 0);
+
+        let idle_code = Capacity::within(1024 * MIB, None).idle_code;
+        assert_eq!([32, 33].map(|size| idle_code.has_room_after_parking(size * MIB)), [true, false]);
     }
 }

@@ -43,6 +43,8 @@ struct Sessions {
     of_jobs: BTreeMap<JobId, Leased>,
     /// The one that has waited longest comes first.
     idle: Vec<Leased>,
+    /// Whether the node stops, so that each process ends with its job.
+    is_closing: bool,
 }
 
 /// A process, and the lease of its last call, with which it ends.
@@ -128,11 +130,12 @@ impl Code {
     /// Lets other jobs use the process of `job`, which has completed, unless that job still has calls in it.
     fn complete(&self, job: JobId, session: Arc<Session>) {
         let mut sessions = self.sessions();
+        let is_closing = sessions.is_closing;
         let Entry::Occupied(own) = sessions.of_jobs.entry(job) else { return };
         let is_same = Arc::ptr_eq(&own.get().session, &session);
         drop(session);
 
-        if is_same && !own.get().has_calls() {
+        if is_same && !is_closing && !own.get().has_calls() {
             let process = own.remove();
             sessions.add_idle(process, self.idle_max);
         }
@@ -141,26 +144,42 @@ impl Code {
     /// Completes when no code of `job` runs any more. Its process is killed, unless it only waited and can take another job.
     pub(crate) async fn leave(&self, job: JobId) {
         let Some(process) = self.sessions().of_jobs.remove(&job) else { return };
-        if !process.has_calls() && process.session.release().await {
-            self.sessions().add_idle(process, self.idle_max);
-            return;
-        }
+        let is_free = !process.has_calls() && process.session.release().await;
 
-        process.session.stop(Reason::JobLeft);
-        process.session.ended().await;
+        if is_free && self.idle_max.has_room_after_parking(process.session.memory_bytes()) {
+            let mut sessions = self.sessions();
+            if !sessions.is_closing {
+                return sessions.add_idle(process, self.idle_max);
+            }
+        }
+        end(vec![process]).await;
+    }
+
+    /// Ends the idle processes, and keeps no further one. Without their lease, they would be killed before their exit hooks.
+    pub(crate) async fn close(&self) {
+        let idle = {
+            let mut sessions = self.sessions();
+            sessions.is_closing = true;
+            std::mem::take(&mut sessions.idle)
+        };
+        end(idle).await;
     }
 
     /// Kills all processes, and waits until they have exited.
     pub(crate) async fn end_all(&self) {
-        let Sessions { of_jobs, idle } = std::mem::take(&mut *self.sessions());
-        let ending: Vec<Leased> = of_jobs.into_values().chain(idle).collect();
-        ending.iter().for_each(|process| process.session.stop(Reason::JobLeft));
-        for process in ending {
-            process.session.ended().await;
-        }
+        let Sessions { of_jobs, idle, .. } = std::mem::take(&mut *self.sessions());
+        end(of_jobs.into_values().chain(idle).collect()).await;
     }
 
     fn sessions(&self) -> MutexGuard<'_, Sessions> {
         self.sessions.lock()
+    }
+}
+
+/// Ends `processes`, and waits until they have exited.
+async fn end(processes: Vec<Leased>) {
+    processes.iter().for_each(|process| process.session.stop(Reason::JobLeft));
+    for process in processes {
+        process.session.ended().await;
     }
 }

@@ -480,6 +480,11 @@ impl Effects {
         self.inner.tools.end(Some(job)).await;
     }
 
+    /// Lets the processes with code that wait for a job exit in order, and keeps no further one. Call it before a planned stop.
+    pub async fn close_idle_code(&self) {
+        self.inner.code.close().await;
+    }
+
     /// Ends all tool servers and detached processes, waits until they have exited, and closes all subscriptions.
     pub async fn end_all(&self) {
         self.inner.messages.end(None);

@@ -78,9 +78,6 @@ pub(crate) struct Terms<'a> {
     pub(crate) is_background: bool,
     /// Its sandbox.
     pub(crate) confinement: Option<&'a crate::sandbox::Confinement>,
-    /// The time after which it must not start.
-    #[cfg_attr(windows, expect(dead_code))]
-    pub(crate) lease_end: fleet_core::BootInstant,
 }
 
 /// This process's ends of the child's three streams.

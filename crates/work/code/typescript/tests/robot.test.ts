@@ -132,15 +132,20 @@ test('the last turn tells whether a program was started', async (t) => {
 });
 
 test('a released job does not go on, and tells whether it has left work behind', async (t) => {
-  const cases = { '': false, 'setInterval(() => {}, 1).unref()': true };
+  const cases = {
+    '': false,
+    'setInterval(() => {}, 1).unref()': true,
+    'void (async () => await new Promise(() => {}))()': true,
+  };
   for (const [code, hasChildren] of Object.entries(cases)) {
     const robot = await loaded(t, {
-      a: `await job.step('a', () => { ${code}; });
+      a: `await job.step('a', () => { ${code}; }, { timeout: '100ms' });
         try { await job.sleep('b', '1h'); } finally { console.log('ended'); }`,
     });
     await robot.start('a');
     await robot.run('a');
     await robot.advance({ name: 'a', atMs: 1 });
+    robot.logs.length = 0;
     assert.deepEqual(await robot.ask({ type: 'release' }), { type: 'released', hasChildren });
 
     const resumed = await robot.start('a', ['a', 'b'].map((name) => ({ name, atMs: 1 })));

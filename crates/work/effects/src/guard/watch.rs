@@ -119,14 +119,12 @@ async fn watch(launch: Launch, prepared: Prepared, orders: &mut Orders, reports:
         limits: launch.limits,
         is_background: launch.is_background,
         confinement: launch.confinement.as_ref(),
-        lease_end: launch.lease_end,
     };
     let started = Tree::start(program, &prepared.arguments, &launch.environment, terms, work_dir, launch.captures);
     let (mut tree, streams) = match started {
         Ok(started) => started,
         Err(error) => return Ok(Ending::NotStarted(format!("cannot start `{}`: {error}", program.display()))),
     };
-    state.check_lease(SystemClock.boot_now());
     reports.queue(&FromGuard::Started { process_id: tree.process_id() });
     let mut input = Input::open(streams.stdin, launch.stdin.into_bytes(), launch.keeps_stdin);
     let output = |pipe, stream| Output {

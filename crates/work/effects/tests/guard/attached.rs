@@ -22,6 +22,9 @@ pub(crate) const CASES: &[Case] = &[
     ("output_is_text_in_its_encoding_or_an_error", || block_on(output_is_text_in_its_encoding_or_an_error())),
     ("secret_is_masked_in_utf_16", || block_on(secret_is_masked_in_utf_16())),
     ("secret_is_masked_in_a_wrong_encoding", || block_on(secret_is_masked_in_a_wrong_encoding())),
+    ("program_with_too_long_an_argument_does_not_start", || {
+        block_on(program_with_too_long_an_argument_does_not_start())
+    }),
     ("large_input_does_not_block", || block_on(large_input_does_not_block())),
     ("scripts_run_in_their_interpreters", || block_on(scripts_run_in_their_interpreters())),
     ("too_much_output_fails_the_task", || block_on(too_much_output_fails_the_task())),
@@ -246,6 +249,16 @@ async fn secret_is_masked_before_output_is_cut() {
     assert!(report.stderr.starts_with(b"***0") && report.stderr_tail.starts_with("***0"), "{report:?}");
     let detail = error(report).detail.unwrap();
     assert!(detail.starts_with("exit code 3: ***0"), "{detail}");
+}
+
+async fn program_with_too_long_an_argument_does_not_start() {
+    let fixture = Fixture::new();
+    let with_argument = |bytes: usize| ProcessRequest {
+        arguments: vec!["x".repeat(bytes)].into(),
+        ..shell("exit 3", ProcessReturn::Code)
+    };
+    assert_eq!(ok(fixture.run(with_argument(100_000)).await), json!(3));
+    assert_eq!(error(fixture.run(with_argument(4_000_000)).await).title.as_deref(), Some("process not started"));
 }
 
 async fn large_input_does_not_block() {

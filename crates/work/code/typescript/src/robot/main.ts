@@ -3,6 +3,7 @@
 import { Channel } from '../channel.ts';
 import { UsageError, warn } from '../errors.ts';
 import type { Attempt, Files, Result, Start } from '../protocol.ts';
+import { hasLeftWork } from '../runtime/attempt.ts';
 import { hasLeftCallbacks } from '../runtime/callbacks.ts';
 import { watchChance } from '../runtime/determinism.ts';
 import { Execution } from '../runtime/execution.ts';
@@ -132,7 +133,7 @@ class Session {
 
 /** Whether something could act during a later job. The robot then ends this process. */
 function hasLeftovers(): boolean {
-  return mayHaveChildren() || hasLeftCallbacks();
+  return mayHaveChildren() || hasLeftCallbacks() || hasLeftWork();
 }
 
 /** Ends the process after an error that no message can report. */

@@ -22,6 +22,13 @@ type Facts = Partial<Attempt & { jobId: string; folder: string | null; signal: A
 /** The name and keys of each secret that a step of this process has read. A variable may keep it for any later step. */
 const secretsRead = new Map<string, [string, ...string[]]>();
 
+let hasGivenUp = false;
+
+/** Whether a step of this process has ended with unfinished work, which may go on. */
+export function hasLeftWork(): boolean {
+  return hasGivenUp;
+}
+
 /** One attempt of a step. A task that is called as a tool has only `name`, `idempotencyKey` and `folder`. */
 export class Step {
   /** The name of the step. */
@@ -169,6 +176,7 @@ async function finishWork(work: Work, request: Request, limitMs: number, hasFail
   const at = await work.finish(limitMs, hasFailed, request.at);
   if (at === undefined) return;
 
+  hasGivenUp = true;
   const risk = hasFailed
     ? 'a retry or a cleanup may overtake; stop or await it in `finally`'
     : 'may be killed; await it; forEach() does not wait, but Promise.all() does';

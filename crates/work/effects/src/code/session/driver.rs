@@ -169,7 +169,9 @@ impl Driver {
 
     /// Makes the process forget a job that waits. Returns whether it can take another job.
     async fn release(&mut self) -> Result<bool, ErrorObject> {
-        if !self.is_waiting || !self.is_reusable() {
+        // Nothing would notice how the data of released jobs piles up in a container.
+        let is_measurable = self.process.as_ref().and_then(CodeProcess::ids).is_some();
+        if !self.is_waiting || !is_measurable || !self.is_reusable() {
             return Ok(false);
         }
 

@@ -12,7 +12,6 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitCode};
 
-use fleet_core::{BootInstant, Clock, SystemClock};
 use rustix::process::{Signal, getpid, getppid, nice, set_parent_process_death_signal};
 use serde::{Deserialize, Serialize};
 
@@ -30,6 +29,10 @@ const OUT_OF_MEMORY_SCORE: &str = "500";
 /// Exit code of a shell for a command that it cannot run.
 const CANNOT_RUN: u8 = 127;
 
+/// The kernel refuses a program whose arguments and variables are too long, from 128 KiB on. A copy could report that only with an
+/// exit code, which looks as if the program had run. So larger ones go through the launch step, whose own start then fails.
+const COPIED_BYTES_MAX: usize = 32 * 1024;
+
 /// Precedes the names of the program's variables during the launch step. That step may have privileges, which a variable such
 /// as `LD_PRELOAD` would give to the job.
 const VARIABLE_PREFIX: &str = "FLEET_LAUNCH_";
@@ -39,8 +42,6 @@ const VARIABLE_PREFIX: &str = "FLEET_LAUNCH_";
 pub(super) struct Setup {
     /// The process id of the guard, or of another parent.
     pub(super) parent: i32,
-    /// The program must not start after this time. Its guard cannot kill it while a folder of the sandbox does not respond.
-    pub(super) lease_end: BootInstant,
     /// The user of the program.
     pub(super) user: Option<Account>,
     /// The files for joining control groups.
@@ -60,7 +61,6 @@ impl Setup {
     pub(super) fn of(user: Option<&Account>) -> Self {
         Self {
             parent: getpid().as_raw_pid(),
-            lease_end: BootInstant::NEVER,
             user: user.cloned(),
             groups: Vec::new(),
             is_limited: false,
@@ -87,7 +87,12 @@ pub(super) fn spawn(
         let (program, arguments, environment, setup) = &owned;
         execute(Command::new(program).args(arguments).env_clear().envs(environment.iter().cloned()), setup)
     };
-    fleet_fork::spawn_copy(copy, work).unwrap_or_else(|| {
+    let argument_bytes: usize = arguments.iter().map(|argument| argument.len() + 1).sum();
+    let variable_bytes: usize = environment.iter().map(|(name, value)| name.len() + value.len() + 2).sum();
+    let is_short = argument_bytes + variable_bytes <= COPIED_BYTES_MAX;
+    let copied = if is_short { fleet_fork::spawn_copy(copy, work) } else { None };
+
+    copied.unwrap_or_else(|| {
         let mut step = command(program, environment, setup)?;
         connect(&mut step);
         step.args(arguments).spawn()
@@ -124,7 +129,7 @@ fn execute(program: &mut Command, setup: &Setup) -> u8 {
 }
 
 fn prepare(setup: &Setup) -> io::Result<()> {
-    let Setup { parent, lease_end, user, groups, is_limited, is_background, work_dir, confinement } = setup;
+    let Setup { parent, user, groups, is_limited, is_background, work_dir, confinement } = setup;
     // These may be denied; safety does not depend on them.
     if *is_background {
         let _ = nice(NICENESS);
@@ -150,13 +155,8 @@ fn prepare(setup: &Setup) -> io::Result<()> {
     }
     // A change of the user clears this signal.
     set_parent_process_death_signal(Some(Signal::KILL))?;
-    if getppid().is_none_or(|present| present.as_raw_pid() != *parent) {
-        return Err(io::Error::other("its guard has exited"));
-    }
-    if SystemClock.boot_now() >= *lease_end {
-        return Err(io::Error::other("its lease has ended"));
-    }
-    Ok(())
+    let is_guarded = getppid().is_some_and(|present| present.as_raw_pid() == *parent);
+    if is_guarded { Ok(()) } else { Err(io::Error::other("its guard has exited")) }
 }
 
 /// The path of `program`, searched in `search_path` unless it contains a directory.

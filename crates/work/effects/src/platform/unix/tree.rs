@@ -52,7 +52,7 @@ impl Tree {
         program: &Path,
         arguments: &[OsString],
         environment: &[(String, String)],
-        Terms { user, limits, is_background, confinement, lease_end }: Terms<'_>,
+        Terms { user, limits, is_background, confinement }: Terms<'_>,
         work_dir: Option<&Path>,
         captures: bool,
     ) -> io::Result<(Self, Streams)> {
@@ -63,7 +63,6 @@ impl Tree {
         let (groups, is_limited) = (cgroups.join_files(), limits != Limits::default());
         let setup = launch::Setup {
             parent: getpid().as_raw_pid(),
-            lease_end,
             user: user.cloned(),
             groups,
             is_limited,

@@ -57,7 +57,7 @@ impl Tree {
         program: &Path,
         arguments: &[OsString],
         environment: &[(String, String)],
-        Terms { user, limits, is_background, confinement, .. }: Terms<'_>,
+        Terms { user, limits, is_background, confinement }: Terms<'_>,
         work_dir: Option<&Path>,
         captures: bool,
     ) -> io::Result<(Self, Streams)> {
