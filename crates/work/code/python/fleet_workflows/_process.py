@@ -27,7 +27,7 @@ _EXIT_SECONDS_MAX = 1
 # Only the exit status reports their problems, because a text may have the secrets of any job.
 _HOOK_FAILED = 70
 _HOOK_CUT_OFF = 71
-# The function of a released job stays on the stack for ever, so that none of its code runs again. This limits the stack.
+# The function of a released job stays on the stack, so that none of its code runs again. This limits the stack.
 _RELEASED_JOBS_MAX = 50
 
 
