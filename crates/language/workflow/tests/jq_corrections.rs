@@ -84,6 +84,42 @@ fn functions_for_rows_agree_with_their_definitions_in_jq() {
     }
 }
 
+/// The expected results are those of jq 1.6 and 1.8.
+#[test]
+fn classes_of_patterns_contain_all_languages_for_new_jobs() {
+    let newest = fleet_workflow::machine::INTERPRETER_VERSION;
+    let characters = r#""üÜß٣\u00a0„\u0085中\u0301²\u2028a" | explode[] | [.] | implode"#;
+    for (class, expected) in [
+        ("alnum", "111100010001"),
+        ("alpha", "111000010001"),
+        ("^alpha", "000111101110"),
+        ("blank", "000010000000"),
+        ("cntrl", "000000100000"),
+        ("digit", "000100000000"),
+        ("graph", "111101011101"),
+        ("lower", "101000000001"),
+        ("print", "111111011101"),
+        ("punct", "000001000000"),
+        ("space", "000010100010"),
+        ("upper", "010000000000"),
+        ("word", "111100011001"),
+        ("xdigit", "000000000001"),
+    ] {
+        let program = format!(r#"[{characters} | if test("[[:{class}:]]") then "1" else "0" end] | add"#);
+        assert_eq!(outputs(&program, newest), Ok(json!([expected])), "{class}");
+    }
+
+    for (program, expected) in [
+        (r#""Müller Größe" | gsub("[^[:alnum:]]"; "_")"#, json!("Müller_Größe")),
+        (r#""Müller" | capture("^(?<name>[[:alpha:]]{1,64})$").name"#, json!("Müller")),
+        (r#""é-ü" | [splits("[^[:alpha:]]")]"#, json!(["é", "ü"])),
+        (r#""ü" | [test("[:alpha:]"), test("\\[[:alpha:]"), test("[][:alpha:]]")]"#, json!([false, false, true])),
+    ] {
+        assert_eq!(outputs(program, newest), Ok(json!([expected])), "{program}");
+    }
+    assert_eq!(outputs(r#""ü" | test("[[:alpha:]]")"#, FIRST_EXACT), Ok(json!([false])));
+}
+
 #[test]
 fn division_by_zero_names_its_cause() {
     let expected = "cannot calculate 100 / 0, because the divisor is zero";

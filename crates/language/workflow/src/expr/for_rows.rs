@@ -1,8 +1,8 @@
 //! The functions that expressions apply to each of many rows, in Rust, for jobs with
 //! [`checked_values`](fleet_semantics::Semantics::checked_values).
 //!
-//! Earlier jobs keep the definitions in jq. These have the same results but take more steps, and a replay must reach the limit of
-//! steps where the first run did.
+//! Earlier jobs keep their definitions, because a replay must count the same steps as the first run. Their results are the same,
+//! apart from the [`Classes`] of patterns.
 
 use std::sync::Arc;
 
@@ -11,17 +11,20 @@ use jaq_core::native::{Fun, bome, run, v};
 use jaq_core::{Bind, Cv, ValT as _, ValX, ValXs};
 
 use super::arithmetic::{Error, ValR};
-use super::natives::{Kind, type_name};
+use super::meter;
+use super::natives::{Kind, matched, type_name};
+use super::pattern::{Classes, Groups, Parts, Search};
 use super::val::Val;
-use super::{meter, pattern};
 
 /// The functions. Each replaces the definition with the same name and number of parameters.
-pub(super) fn functions() -> [Fun<Kind>; 6] {
+pub(super) fn functions() -> [Fun<Kind>; 8] {
     [
         run(("to_entries", v(0), |cv| bome(to_entries(cv.1)))),
         run(("from_entries", v(0), |cv| bome(from_entries(cv.1)))),
         run(("@csv", v(0), |cv| bome(row(cv.1, Format::Csv)))),
         run(("@tsv", v(0), |cv| bome(row(cv.1, Format::Tsv)))),
+        run(("matches", v(2), |cv| bome(matched(cv, Parts::Matches, Groups::All, Classes::Unicode)))),
+        run(("split_", v(2), |cv| bome(matched(cv, Parts::Between, Groups::Matched, Classes::Unicode)))),
         run(("test", v(2), |cv| bome(test(cv)))),
         run(("sub", [Bind::Var(()), Bind::Fun(()), Bind::Var(())].into(), |cv| each(substitute(cv)))),
     ]
@@ -111,7 +114,7 @@ fn push_escaped(line: &mut String, character: char) {
 fn test(mut cv: Cv<'_, Kind>) -> ValR {
     let flags = cv.0.pop_var();
     let pattern = cv.0.pop_var();
-    Ok(Val::Bool(pattern::Search::new(&cv.1, &pattern, &flags)?.matches().next().is_some()))
+    Ok(Val::Bool(Search::new(&cv.1, &pattern, &flags, Classes::Unicode)?.matches().next().is_some()))
 }
 
 /// The results of `sub(pattern; replacement; flags)`: one text for each combination of the results of the replacement.
@@ -119,7 +122,7 @@ fn substitute(mut cv: Cv<'_, Kind>) -> ValX<'_, Vec<String>, Val> {
     let flags = cv.0.pop_var();
     let (replacement, context) = cv.0.pop_fun();
     let pattern = cv.0.pop_var();
-    let search = pattern::Search::new(&cv.1, &pattern, &flags)?;
+    let search = Search::new(&cv.1, &pattern, &flags, Classes::Unicode)?;
 
     let mut texts = vec![String::new()];
     let mut end = 0;

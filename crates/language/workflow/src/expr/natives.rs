@@ -14,7 +14,7 @@ use super::library::Library;
 use super::meter::{self, Limit};
 use super::occurrences::occurrences;
 use super::order::rank;
-use super::pattern::{self, Groups, Parts};
+use super::pattern::{self, Classes, Groups, Parts, Search};
 use super::val::Val;
 use super::{exact, for_rows, may_be_rounded, rounds_integer, strict};
 use crate::dsl::feature::Feature;
@@ -87,9 +87,9 @@ pub(super) fn functions(interpreter: u32) -> Vec<Fun<Kind>> {
         run(("type", v(0), |cv| bome(Ok(Val::text(type_name(&cv.1)))))),
         run(("add", v(0), |cv| bome(sum(cv.1)))),
         run(("join", v(1), |cv| unary(cv, |value, separator| join(&value, &separator)))),
-        run(("matches", v(2), |cv| bome(matched(cv, Parts::Matches, Groups::Matched)))),
-        run(("split_matches", v(2), |cv| bome(matched(cv, Parts::Both, Groups::Matched)))),
-        run(("split_", v(2), |cv| bome(matched(cv, Parts::Between, Groups::Matched)))),
+        run(("matches", v(2), |cv| bome(matched(cv, Parts::Matches, Groups::Matched, Classes::Ascii)))),
+        run(("split_matches", v(2), |cv| bome(matched(cv, Parts::Both, Groups::Matched, Classes::Ascii)))),
+        run(("split_", v(2), |cv| bome(matched(cv, Parts::Between, Groups::Matched, Classes::Ascii)))),
         run(("toarray", v(0), |cv| bome(to_array(cv.1)))),
     ];
     // If two functions have the same name, the first one is called.
@@ -114,9 +114,9 @@ fn corrected() -> [Fun<Kind>; 7] {
         run(("contains", v(1), |cv| unary(cv, |value, part| contains_part(&value, &part)))),
         run(("delete_paths_", v(1), |cv| unary(cv, |value, paths| delete_paths(value, &paths)))),
         run(("has", v(1), |cv| unary(cv, |value, key| has_key(&value, &key)))),
-        run(("matches", v(2), |cv| bome(matched(cv, Parts::Matches, Groups::All)))),
+        run(("matches", v(2), |cv| bome(matched(cv, Parts::Matches, Groups::All, Classes::Ascii)))),
         run(("reverse", v(0), |cv| bome(reverse(&cv.1)))),
-        run(("split_matches", v(2), |cv| bome(matched(cv, Parts::Both, Groups::All)))),
+        run(("split_matches", v(2), |cv| bome(matched(cv, Parts::Both, Groups::All, Classes::Ascii)))),
     ]
 }
 
@@ -269,10 +269,10 @@ pub(super) fn join_texts(items: &[Val], separator: &str) -> ValR {
     Ok(Val::new_text(joined)?)
 }
 
-fn matched(mut cv: Cv<'_, Kind>, parts: Parts, groups: Groups) -> ValR {
+pub(super) fn matched(mut cv: Cv<'_, Kind>, parts: Parts, groups: Groups, classes: Classes) -> ValR {
     let flags = cv.0.pop_var();
     let pattern = cv.0.pop_var();
-    pattern::apply(&cv.1, &pattern, &flags, parts, groups)
+    pattern::apply(&Search::new(&cv.1, &pattern, &flags, classes)?, parts, groups)
 }
 
 fn builtins() -> ValR {

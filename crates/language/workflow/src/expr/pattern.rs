@@ -1,23 +1,28 @@
 //! Regular expressions of jq, with an engine that takes linear time and a limited size of compiled patterns.
 
+mod classes;
+
 use std::cell::RefCell;
 use std::rc::Rc;
 
 use regex::{Captures, Regex, RegexBuilder};
 
+pub(super) use self::classes::Classes;
 use super::arithmetic::{Error, ValR};
 use super::meter;
 use super::val::Val;
 
 /// Maximum size of a compiled pattern.
 const PATTERN_BYTES_MAX: usize = 256 * 1024;
+/// The same for one with the classes of all languages, each of which takes about 50 KiB.
+const WIDE_PATTERN_BYTES_MAX: usize = 16 * 1024 * 1024;
 
 /// Most patterns that a thread keeps compiled.
 const KEPT_MAX: usize = 8;
 
 thread_local! {
-    /// The latest patterns with their flags. An expression often applies the same ones to each of many rows.
-    static KEPT: RefCell<Vec<(String, Rc<Regex>)>> = const { RefCell::new(Vec::new()) };
+    /// The latest patterns with their flags and limits. An expression often applies the same ones to each of many rows.
+    static KEPT: RefCell<Vec<(String, usize, Rc<Regex>)>> = const { RefCell::new(Vec::new()) };
 }
 
 /// The parts of the text to return.
@@ -54,13 +59,18 @@ pub(super) struct Search<'t> {
 
 impl<'t> Search<'t> {
     /// Counts the steps of the search.
-    pub(super) fn new(value: &'t Val, pattern: &Val, flags: &Val) -> Result<Self, Error> {
+    pub(super) fn new(value: &'t Val, pattern: &Val, flags: &Val, classes: Classes) -> Result<Self, Error> {
         let text = text_of(value)?;
         let pattern = text_of(pattern)?;
         let flags = if matches!(flags, Val::Null) { "" } else { text_of(flags)? };
         meter::step(64 + (text.len() as u64).saturating_mul(1 + pattern.len() as u64 / 16) / 64)?;
 
-        let expression = compiled(pattern, flags)?;
+        let needs_wide_classes = classes == Classes::Unicode && pattern.contains("[:") && !text.is_ascii();
+        let wide = if needs_wide_classes { classes::widened(pattern) } else { None };
+        let expression = match wide {
+            Some(wide) => compiled(&wide, flags, WIDE_PATTERN_BYTES_MAX)?,
+            None => compiled(pattern, flags, PATTERN_BYTES_MAX)?,
+        };
         Ok(Self { text, expression, is_global: flags.contains('g'), skips_empty: flags.contains('n') })
     }
 
@@ -81,9 +91,8 @@ impl<'t> Search<'t> {
     }
 }
 
-/// Applies a pattern with jq's flags to a text.
-pub(super) fn apply(value: &Val, pattern: &Val, flags: &Val, parts: Parts, groups_wanted: Groups) -> ValR {
-    let search = Search::new(value, pattern, flags)?;
+/// The `parts` of the text that `search` finds.
+pub(super) fn apply(search: &Search<'_>, parts: Parts, groups_wanted: Groups) -> ValR {
     let text = search.text;
     let names: Vec<Option<&str>> = search.expression.capture_names().collect();
     let mut found = Vec::new();
@@ -139,25 +148,27 @@ fn matches<'t>(expression: &Regex, text: &'t str) -> impl Iterator<Item = Captur
     })
 }
 
-/// Whether [`apply`] accepts the pattern and its flags.
+/// Whether [`Search`] accepts the pattern and its flags.
 pub(super) fn is_valid(pattern: &str, flags: &str) -> bool {
-    compiled(pattern, flags).is_ok()
+    compiled(pattern, flags, PATTERN_BYTES_MAX).is_ok()
 }
 
-fn compiled(pattern: &str, flags: &str) -> Result<Rc<Regex>, Error> {
+fn compiled(pattern: &str, flags: &str, bytes_max: usize) -> Result<Rc<Regex>, Error> {
     KEPT.with_borrow_mut(|kept| {
-        if let Some((_, known)) = kept.iter().find(|(its_flags, known)| its_flags == flags && known.as_str() == pattern)
+        let wanted = (flags, bytes_max, pattern);
+        if let Some((.., known)) =
+            kept.iter().find(|(flags, limit, known)| (flags.as_str(), *limit, known.as_str()) == wanted)
         {
             return Ok(Rc::clone(known));
         }
-        let new = Rc::new(compile(pattern, flags)?);
+        let new = Rc::new(compile(pattern, flags, bytes_max)?);
         kept.truncate(KEPT_MAX - 1);
-        kept.insert(0, (flags.to_owned(), Rc::clone(&new)));
+        kept.insert(0, (flags.to_owned(), bytes_max, Rc::clone(&new)));
         Ok(new)
     })
 }
 
-fn compile(pattern: &str, flags: &str) -> Result<Regex, Error> {
+fn compile(pattern: &str, flags: &str, bytes_max: usize) -> Result<Regex, Error> {
     if let Some(flag) = flags.chars().find(|flag| !"gnimslxp".contains(*flag)) {
         return Err(Error::str(format_args!("`{flag}` is not a flag of regular expressions")));
     }
@@ -168,8 +179,8 @@ fn compile(pattern: &str, flags: &str) -> Result<Regex, Error> {
         .dot_matches_new_line(has('s') || has('p'))
         .swap_greed(has('l'))
         .ignore_whitespace(has('x'))
-        .size_limit(PATTERN_BYTES_MAX)
-        .dfa_size_limit(PATTERN_BYTES_MAX)
+        .size_limit(bytes_max)
+        .dfa_size_limit(bytes_max)
         .build()
         .map_err(|error| Error::str(format_args!("invalid regular expression: {error}")))
 }
