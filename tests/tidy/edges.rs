@@ -2,7 +2,6 @@
 
 /// For each crate: which crates of ours it may use outside of tests. All may use `os`.
 pub(crate) const EDGES: &[(&str, &[&str])] = &[
-    ("fork", &[]),
     ("windows", &[]),
     ("os", &[]),
     ("text", &[]),
@@ -46,10 +45,7 @@ pub(crate) const EDGES: &[(&str, &[&str])] = &[
     ("import", &["core", "workflow", "schedule"]),
     ("batch", &["core", "tables", "workflow", "import"]),
     ("code", &["core", "workflow"]),
-    (
-        "effects",
-        &["core", "protocol", "semantics", "workflow", "code", "effect-api", "fork", "oauth", "text", "tool-api"],
-    ),
+    ("effects", &["core", "protocol", "semantics", "workflow", "code", "effect-api", "oauth", "text", "tool-api"]),
     ("store", &["core"]),
     ("model", &["core", "contracts", "journal", "semantics", "store"]),
     ("membership", &["core"]),
