@@ -55,7 +55,8 @@ def add_hook(step: Step) -> str:
     return str(file)
 
 
-@workflow("test/hook", version="1.0.0")
+# With this setting, the lease of a job ends as soon as the job does.
+@workflow("test/hook", version="1.0.0", settings={"onDisconnect": "finish"})
 def hook(job: Job) -> str:
     return job.step("add", add_hook)
 

@@ -33,7 +33,8 @@ workflow('test/parking', '1.0.0', async (job, { child }: { child?: boolean }) =>
   return [before, await job.step('after', () => [process.pid])];
 });
 
-workflow('test/hook', '1.0.0', (job) =>
+// With this setting, the lease of a job ends as soon as the job does.
+workflow('test/hook', { version: '1.0.0', settings: { onDisconnect: 'finish' } }, (job) =>
   job.step('add', (step) => {
     const file = `${process.env.XDG_CACHE_HOME}/${step.jobId}`;
     process.on('exit', () => writeFileSync(file, ''));

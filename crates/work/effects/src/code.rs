@@ -1,7 +1,8 @@
 //! `call: code`: the processes that run the turns and steps of jobs.
 //!
 //! A job has one process that takes its calls. Any call can start it, because each has the job's whole past. A process whose job has
-//! completed or has parked waits for another one with the same code, because a start takes longer than many steps.
+//! completed or has parked waits for another one with the same code, because a start takes longer than many steps. While it
+//! waits, it runs nothing of any job, so it needs no lease.
 //!
 //! Invariant: when a call is reported as stopped, its process is gone. A function cannot be stopped in any other way. Only
 //! a timeout beside other steps is reported earlier: the kill waits for those, or they would run again.
@@ -14,7 +15,7 @@ use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
 use fleet_core::JobId;
-use fleet_effect_api::{EffectContext, EffectReport, Grace, Interruption, Lease};
+use fleet_effect_api::{EffectContext, EffectReport, Grace, Interruption};
 use fleet_workflow::machine::effect::code::CodeRequest;
 use fleet_workflow::machine::event::Outcome;
 use parking_lot::{Mutex, MutexGuard};
@@ -40,37 +41,22 @@ pub(crate) struct Code {
 
 #[derive(Debug, Default)]
 struct Sessions {
-    of_jobs: BTreeMap<JobId, Leased>,
+    of_jobs: BTreeMap<JobId, Arc<Session>>,
     /// The one that has waited longest comes first.
-    idle: Vec<Leased>,
-    /// Whether the node stops, so that each process ends with its job.
-    is_closing: bool,
-}
-
-/// A process, and the lease of its last call, with which it ends.
-#[derive(Debug)]
-struct Leased {
-    session: Arc<Session>,
-    lease: Lease,
-}
-
-impl Leased {
-    fn has_calls(&self) -> bool {
-        Arc::strong_count(&self.session) > 1
-    }
+    idle: Vec<Arc<Session>>,
 }
 
 impl Sessions {
-    /// Lets `process` wait for a job, and kills the processes that have waited longest if there is no room for all.
-    fn add_idle(&mut self, process: Leased, most: IdleCode) {
+    /// Lets `process` wait for a job, and ends the processes that have waited longest if there is no room for all.
+    fn add_idle(&mut self, process: Arc<Session>, most: IdleCode) {
         self.forget_ended();
         self.idle.push(process);
-        let kept = most.room_for(self.idle.iter().rev().map(|idle| idle.session.memory_bytes()));
+        let kept = most.room_for(self.idle.iter().rev().map(|idle| idle.memory_bytes()));
         self.idle.drain(..self.idle.len() - kept);
     }
 
     fn forget_ended(&mut self) {
-        self.idle.retain(|idle| !idle.session.has_ended() && idle.lease.is_live());
+        self.idle.retain(|idle| !idle.has_ended());
     }
 }
 
@@ -115,27 +101,26 @@ impl Code {
     /// The job's process, an idle one that fits, or a new one.
     fn session_for(&self, context: &EffectContext, request: &CodeRequest) -> Arc<Session> {
         let mut sessions = self.sessions();
-        let own = sessions.of_jobs.remove(&context.job).map(|own| own.session);
+        let own = sessions.of_jobs.remove(&context.job);
         let session = own.filter(|own| !own.has_ended() && !own.is_retiring()).unwrap_or_else(|| {
             sessions.forget_ended();
-            match sessions.idle.iter().rposition(|idle| idle.session.fits(context, request)) {
-                Some(position) => sessions.idle.remove(position).session,
+            match sessions.idle.iter().rposition(|idle| idle.fits(context, request)) {
+                Some(position) => sessions.idle.remove(position),
                 None => Arc::new(Session::start(self, context, request)),
             }
         });
-        sessions.of_jobs.insert(context.job, Leased { session: Arc::clone(&session), lease: context.lease.clone() });
+        sessions.of_jobs.insert(context.job, Arc::clone(&session));
         session
     }
 
     /// Lets other jobs use the process of `job`, which has completed, unless that job still has calls in it.
     fn complete(&self, job: JobId, session: Arc<Session>) {
         let mut sessions = self.sessions();
-        let is_closing = sessions.is_closing;
         let Entry::Occupied(own) = sessions.of_jobs.entry(job) else { return };
-        let is_same = Arc::ptr_eq(&own.get().session, &session);
+        let is_same = Arc::ptr_eq(own.get(), &session);
         drop(session);
 
-        if is_same && !is_closing && !own.get().has_calls() {
+        if is_same && !has_calls(own.get()) {
             let process = own.remove();
             sessions.add_idle(process, self.idle_max);
         }
@@ -144,30 +129,17 @@ impl Code {
     /// Completes when no code of `job` runs any more. Its process is killed, unless it only waited and can take another job.
     pub(crate) async fn leave(&self, job: JobId) {
         let Some(process) = self.sessions().of_jobs.remove(&job) else { return };
-        let is_free = !process.has_calls() && process.session.release().await;
+        let is_free = !has_calls(&process) && process.release().await;
 
-        if is_free && self.idle_max.has_room_after_parking(process.session.memory_bytes()) {
-            let mut sessions = self.sessions();
-            if !sessions.is_closing {
-                return sessions.add_idle(process, self.idle_max);
-            }
+        if is_free && self.idle_max.has_room_after_parking(process.memory_bytes()) {
+            return self.sessions().add_idle(process, self.idle_max);
         }
         end(vec![process]).await;
     }
 
-    /// Ends the idle processes, and keeps no further one. Without their lease, they would be killed before their exit hooks.
-    pub(crate) async fn close(&self) {
-        let idle = {
-            let mut sessions = self.sessions();
-            sessions.is_closing = true;
-            std::mem::take(&mut sessions.idle)
-        };
-        end(idle).await;
-    }
-
-    /// Kills all processes, and waits until they have exited.
+    /// Ends all processes, and waits until they have exited. Those that run no function get the time for their exit hooks.
     pub(crate) async fn end_all(&self) {
-        let Sessions { of_jobs, idle, .. } = std::mem::take(&mut *self.sessions());
+        let Sessions { of_jobs, idle } = std::mem::take(&mut *self.sessions());
         end(of_jobs.into_values().chain(idle).collect()).await;
     }
 
@@ -176,10 +148,15 @@ impl Code {
     }
 }
 
+/// Whether a call holds `process`, besides its entry in [`Sessions`].
+fn has_calls(process: &Arc<Session>) -> bool {
+    Arc::strong_count(process) > 1
+}
+
 /// Ends `processes`, and waits until they have exited.
-async fn end(processes: Vec<Leased>) {
-    processes.iter().for_each(|process| process.session.stop(Reason::JobLeft));
+async fn end(processes: Vec<Arc<Session>>) {
+    processes.iter().for_each(|process| process.stop(Reason::JobLeft));
     for process in processes {
-        process.session.ended().await;
+        process.ended().await;
     }
 }

@@ -61,11 +61,6 @@ impl EffectsPort {
         }
     }
 
-    /// Lets the idle processes with code exit in order. Call it before the node gives up its lease.
-    pub async fn close_idle_code(&self) {
-        self.effects.close_idle_code().await;
-    }
-
     /// Ends all detached processes and waits until they have exited. Call it when the node stops.
     pub async fn end_all(&self) {
         self.effects.end_all().await;

@@ -50,10 +50,6 @@ impl Started {
     /// Hands back the jobs of the node. Running steps have `grace` to end, unless `hurry` turns true.
     pub(crate) async fn finish_steps(&mut self, grace: Duration, mut hurry: watch::Receiver<bool>) {
         let Some(node) = self.node.take() else { return };
-        if let Some(effects) = &self.effects {
-            effects.close_idle_code().await;
-        }
-
         let jobs = node.observe().await.robot.map_or(0, |robot| robot.jobs);
         if jobs > 0 {
             tracing::info!(jobs, limit = ?grace, "waiting for running steps; a second signal to stop interrupts them");

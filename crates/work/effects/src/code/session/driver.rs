@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use fleet_code::{End, FromProcess, Ledger, Package, ToProcess, Turn};
 use fleet_core::{Clock, JobId, site_clock};
-use fleet_effect_api::{EffectContext, EffectReport, Grace, Interruption};
+use fleet_effect_api::{EffectContext, EffectReport, Grace, Interruption, Lease};
 use fleet_semantics::Semantics;
 use fleet_workflow::machine::effect::code::{CodeRequest, Left, ORDERED_LISTENERS_MAX, Past};
 use fleet_workflow::machine::event::{ErrorObject, Notice, Outcome};
@@ -179,7 +179,7 @@ impl Driver {
         match self.receive().await? {
             FromProcess::Released { has_children: true } => Ok(false),
             FromProcess::Released { has_children: false } => {
-                self.become_idle();
+                self.become_idle().await;
                 Ok(true)
             }
             other => Err(unexpected(other)),
@@ -191,11 +191,15 @@ impl Driver {
         self.steps.is_empty() && self.ping_at.is_none() && self.started.elapsed() < AGE_MAX
     }
 
-    fn become_idle(&mut self) {
+    /// Separates the process from its job. The lease of that job may end at any time now, which must not kill the process.
+    async fn become_idle(&mut self) {
         self.job = None;
         self.is_waiting = false;
-        let memory_bytes = self.process.as_ref().map_or(0, CodeProcess::memory_bytes);
-        self.shared.memory_bytes.store(memory_bytes, Ordering::Release);
+
+        if let Some(process) = &mut self.process {
+            process.follow(&Lease::unlimited()).await;
+            self.shared.memory_bytes.store(process.memory_bytes(), Ordering::Release);
+        }
     }
 
     /// Whether a step is overdue, and the process need not wait for others any more.
@@ -452,7 +456,7 @@ impl Driver {
         self.is_waiting = has_succeeded && !has_ended;
         let is_free = has_succeeded && has_ended && !has_children && self.is_reusable();
         if is_free {
-            self.become_idle();
+            self.become_idle().await;
         }
         if let Some(open) = self.current.take() {
             let open = Open { notices: self.ledger.with_replayed(notices), ..open };
@@ -530,7 +534,7 @@ impl Driver {
                     // An overdue function that has returned has had its effect, so its result counts.
                     let open = self.steps.remove(&name).or_else(|| self.overdue.remove(&name));
                     let open = open.ok_or_else(|| broken(format!("step `{name}` was not running")))?;
-                    let mut outcome = end.map_or_else(|error| Outcome::Err(error.raised()), Outcome::Ok);
+                    let mut outcome = end.map_or_else(|error| Outcome::Err(error.raised()), Outcome::of);
                     // Other secrets are not masked in a result, because that would change data that equals a part of them.
                     Mask::of(confidential_parts(&open.secrets, &read).iter())
                         .reporting_to(&open.mask)
