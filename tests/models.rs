@@ -8,7 +8,7 @@ use crate::harness::tool::Output;
 use crate::operator::manual::follow_with;
 
 #[test]
-#[ignore = "needs root and the packages of .ci/install"]
+#[ignore = "slow: runs many jobs; needs root and the packages of .ci/install"]
 fn operations_agree_with_the_types_of_openai() {
     run_isolated("tests/models", &["test_mock"]);
 }

@@ -128,7 +128,7 @@ fn in_parallel(count: u32, task: &Value) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs root"]
+#[ignore = "slow: downloads 400 MB; needs root"]
 async fn parallel_downloads_wait_for_memory() {
     let mut node = CappedNode::start("limits-downloads", None).await;
     let job = node.run(in_parallel(40, &get_task(&node.server, "padded/10"))).await;

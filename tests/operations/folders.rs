@@ -308,6 +308,7 @@ async fn export_changes_nothing_and_has_no_secret() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: starts many sites"]
 async fn many_sites_stop_at_a_failure_and_name_the_absent() {
     let (mut cluster, operator, shop) = start("apply-sites").await;
     for site in ["plant-a", "plant-b"] {

@@ -29,7 +29,7 @@ fn hello() -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs the Python package openapi-python-client"]
+#[ignore = "slow: generates a client; needs the Python package openapi-python-client"]
 async fn generated_python_client_runs_a_job() {
     let generator = folder_with("the Python package `openapi-python-client`", "FLEET_PYTHON_CLIENT_DIR");
     let (cluster, url, document) = fleet("op-python").await;

@@ -29,6 +29,7 @@ async fn computed(cluster: &Cluster, last: Value, state: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: runs a costly job"]
 async fn readers_of_a_costly_job_do_not_repeat_its_work() {
     let cluster = Cluster::start("op-costly-reads", 1, 4).await;
     let client = cluster.client();

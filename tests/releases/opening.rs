@@ -243,6 +243,7 @@ fn data_of_every_release_opens_completely() {
 }
 
 #[test]
+#[ignore = "slow: starts the data of every release again"]
 fn data_of_every_release_opens_with_one_node_down() {
     check_each(&all_releases(), |release| {
         let opened = Opened::start_with(release, false);

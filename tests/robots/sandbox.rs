@@ -235,7 +235,7 @@ async fn file_gains_nothing_by_claiming_a_namespace() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs root, setpriv, Python 3.11 and Node.js 26"]
+#[ignore = "slow: runs every kind of program; needs root, setpriv, Python 3.11 and Node.js 26"]
 async fn same_programs_reach_everything_without_the_sandbox() {
     let shared = Shared::start("sandbox-off", "off").await;
     let expected: Vec<&str> = DENIED.split_whitespace().chain(words(ALLOWED)).collect();

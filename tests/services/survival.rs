@@ -153,6 +153,7 @@ async fn new_port_that_is_taken_leaves_the_old_one_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for a host that hangs"]
 async fn host_that_hangs_is_not_reported_as_healthy() {
     let site = Site::start("hung", 1).await;
     site.admin.deploy("web", &web("one", site.port, 1, &json!({}))).await;

@@ -126,7 +126,7 @@ async fn output(command: &mut Command) -> Vec<u8> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs soffice, python3 and openpyxl"]
+#[ignore = "slow: converts workbooks; needs soffice, python3 and openpyxl"]
 async fn downloaded_values_survive_libreoffice() {
     require("soffice");
     let packages = folder_with("openpyxl", "FLEET_OFFICE_DIR");

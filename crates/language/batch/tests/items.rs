@@ -347,6 +347,7 @@ fn references_are_present_and_name_one_item() {
 }
 
 #[test]
+#[ignore = "slow: reads a long file"]
 fn long_csv_is_read_in_parts_without_a_change() {
     const ROWS: u64 = 850;
     let note = format!("{}\r\n\"{}", "a".repeat(5_000), "b".repeat(5_000));

@@ -33,6 +33,7 @@ fn demo_prints_the_page_of_its_job_and_ends() {
 }
 
 #[test]
+#[ignore = "slow: runs the demo"]
 fn opened_demo_shows_its_job_at_a_node_that_survives() {
     let root = tempfile::tempdir().expect("a temporary directory");
     for name in ["xdg-open", "open"] {

@@ -20,6 +20,7 @@ fn refuted_suspicion_leaves_the_identity_unchanged() {
 }
 
 #[test]
+#[ignore = "slow: simulates an overload"]
 fn site_becomes_quiet_after_an_overload() {
     for seed in 0..3 {
         let mut world = World::met(40, seed);

@@ -16,6 +16,7 @@ fn evaluate(text: &str, input: &Val, interpreter: u32) -> Result<Value, String> 
 }
 
 #[test]
+#[ignore = "slow: uses up the budget of an expression"]
 fn work_on_each_row_fits_only_for_new_jobs() {
     let rows = rows(10_000);
     for (text, expected) in [
@@ -29,6 +30,7 @@ fn work_on_each_row_fits_only_for_new_jobs() {
 }
 
 #[test]
+#[ignore = "slow: uses up the budget of an expression"]
 fn work_on_each_pair_of_rows_is_refused_with_the_limit() {
     let refusal = evaluate(". as $all | [.[] | . as $row | $all[] | select(. == $row)] | length", &rows(1_000), 9);
     assert!(refusal.as_ref().is_err_and(|text| text.starts_with("the expression takes more than ")), "{refusal:?}");

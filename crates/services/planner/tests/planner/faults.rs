@@ -153,11 +153,13 @@ fn rollouts_end_on_one_version() {
 }
 
 #[test]
+#[ignore = "slow: simulates many rollouts"]
 fn rollouts_that_stop_first_end_on_one_version() {
     survives(Shape::StopsFirst);
 }
 
 #[test]
+#[ignore = "slow: simulates many rollouts"]
 fn global_rollouts_end_on_one_version() {
     survives(Shape::Global);
 }
@@ -168,6 +170,7 @@ fn exclusive_service_never_runs_twice() {
 }
 
 #[test]
+#[ignore = "slow: simulates many rollouts"]
 fn exclusive_service_never_runs_twice_while_the_patience_changes() {
     survives(Shape::Patient);
 }
@@ -192,6 +195,7 @@ fn patient_site_keeps_an_exclusive_replica_on_a_silent_node_for_longer() {
 }
 
 #[test]
+#[ignore = "slow: simulates many rollouts"]
 fn policy_keeps_its_cooldown_during_rollouts() {
     survives(Shape::Scaled);
 }

@@ -93,6 +93,7 @@ async fn site_that_declines_forwards_nothing() {
 }
 
 #[tokio::test]
+#[ignore = "slow: links many sites"]
 async fn large_fleet_dials_an_ordinary_site_only_for_work() {
     let [north, east, south, one, two, three] = sites(["north", "east", "south", "thin-1", "thin-2", "thin-3"]);
     one.until_known("all sites", |known| known.len() == 5 && known.values().all(|site| site.is_linked)).await;

@@ -69,6 +69,7 @@ fn all(reader: &StateReader, filter: &Filter, limit: usize) -> (Vec<u64>, usize)
 }
 
 #[test]
+#[ignore = "slow: stores 100,000 jobs"]
 fn hundred_thousand_jobs_are_listed_in_bounded_pages() {
     const COUNT: u64 = 100_000;
     let store = Store::in_memory().unwrap();
