@@ -239,7 +239,8 @@ async fn repeats_tell_about_their_first_job() {
     let submit = words("submit bills/work --queue bills --reference 7 --input");
     site.operator.must(&[&submit[..], &["1"]].concat()).await;
     let repeated = site.operator.run(&[&submit[..], &["2"]].concat()).await;
-    assert!(repeated.stderr.contains("the new input is not used"), "{repeated:?}");
+    assert!(repeated.code != Some(0) && repeated.stderr.contains("but another input"), "{repeated:?}");
+    assert_eq!(site.operator.json(&[&submit[..], &["1"]].concat()).await["existing"], true);
 
     let items = json!({ "items": [{ "input": 3 }], "idempotencyKey": "k" });
     let first = site.post("/api/v1/queues/bills/jobs", &items).await;

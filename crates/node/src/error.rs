@@ -50,7 +50,7 @@ pub enum Error {
     #[error("more than one job has the prefix `{0}`")]
     JobAmbiguous(String),
     /// The job has not ended, so it cannot be retried.
-    #[error("retry job {0}: it has not ended")]
+    #[error("retry job {0}: it has not ended; if it waits for a decision, `fleetctl job resume` continues it")]
     JobNotEnded(fleet_core::JobId),
     /// The job was not recalled, or has gone on since.
     #[error("cannot send job {0} again: it does not wait after a recall; `fleetctl job get` shows its state")]

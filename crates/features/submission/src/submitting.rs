@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fleet_core::{Clock, Error, ErrorKind, site_clock};
+use fleet_core::{Clock, Error, ErrorKind, JobId, site_clock};
 use fleet_gateway::ActingClient;
 use fleet_model::queues::record::{DEFAULT_QUEUE, QueueRules};
 use fleet_node::JobRequest;
@@ -61,8 +61,8 @@ impl Submissions {
         Ok(job.site.is_none_or(|site| site.as_str() == self.site.name()))
     }
 
-    /// Accepts a job with terms. For a reference that is in use, returns the job that has it, if that job runs the same
-    /// workflow.
+    /// Accepts a job with terms. For a reference that is in use, returns the job that has it, if that job has the same
+    /// workflow and input.
     async fn submit_with_terms(
         &self,
         client: &ActingClient,
@@ -79,11 +79,11 @@ impl Submissions {
         let input = job.input.clone();
         let (job, existing) = accept(&self.node, &self.site, job, terms, None).await?;
 
-        // The earlier job has its own input.
-        warnings.retain(|_| !existing);
         if existing && compared(&self.site, job, input.as_slice()).await?.differs {
-            warnings.push(format!("job {job} has this reference and another input; the new input is not used"));
+            return Err(reference_of_other_input(job));
         }
+        // The caller of the earlier job has received them.
+        warnings.retain(|_| !existing);
         Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing, warnings, ..Default::default() })
     }
 
@@ -92,4 +92,12 @@ impl Submissions {
         let reader = self.site.reader()?;
         Ok(queue(&reader, if name.is_empty() { DEFAULT_QUEUE } else { name })?.rules)
     }
+}
+
+/// The refusal of a job whose reference the job `earlier` has. A success would let its caller believe that the new input is used.
+fn reference_of_other_input(earlier: JobId) -> Error {
+    Error::new(ErrorKind::Conflict, format!("job {earlier} has this reference, but another input"))
+        .in_operation("submit")
+        .with_job(earlier)
+        .with_next_step("Use another reference for other work. To correct a failed job, retry it with the new input.")
 }
