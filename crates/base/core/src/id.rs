@@ -87,6 +87,20 @@ impl JobId {
         Self::hashed(&[parent.as_bytes(), path.as_bytes()])
     }
 
+    /// The id of the job for the item in `line` of the data that `series` stands for.
+    ///
+    /// Its first six bytes count the lines, from a start that is a digest of the series. So the jobs of a file are neighbors in
+    /// every table, and a commit changes a few pages of the store instead of one for each job. Those bytes also tell the jobs apart
+    /// where a page shows only the beginning of an id. The rest is a digest of both.
+    pub fn of_line(series: Self, line: u64) -> Self {
+        let (start, _) = Self::hashed(&[series.as_bytes()]).0.as_u64_pair();
+        let place = start.wrapping_add(line << 16).to_be_bytes();
+
+        let mut bytes = *Self::hashed(&[series.as_bytes(), b"line", &line.to_be_bytes()]).as_bytes();
+        bytes[..6].copy_from_slice(&place[..6]);
+        Self::from_bytes(bytes)
+    }
+
     /// The id of the job that a tick or event of a schedule starts. `schedule` is the id of the schedule's creation, `tick`
     /// the time in milliseconds or the place of the event.
     pub fn of_tick(schedule: u128, tick: u64) -> Self {
@@ -246,6 +260,17 @@ mod tests {
         assert_eq!(one, JobId::from_idempotency_key(&site, "orders", "42"));
         assert_ne!(one, JobId::from_idempotency_key(&site, "order", "s42"), "part boundaries must count");
         assert_eq!(one.0.get_version_num(), 8);
+    }
+
+    #[test]
+    fn jobs_of_a_series_are_in_the_order_of_their_lines() {
+        let series = |key: &str| JobId::from_idempotency_key(&SiteName::default(), "orders", key);
+        let ids: Vec<JobId> = (1..=70_000).step_by(7).map(|line| JobId::of_line(series("a"), line)).collect();
+        assert!(ids.is_sorted_by(|one, next| one.as_bytes()[..6] < next.as_bytes()[..6]));
+
+        let other = JobId::of_line(series("b"), 1);
+        assert!(!(ids[0]..=ids[ids.len() - 1]).contains(&other));
+        assert_eq!((JobId::of_line(series("a"), 1), other.0.get_version_num()), (ids[0], 8));
     }
 
     #[test]

@@ -3,9 +3,11 @@
 use fleet_core::{Clock, Error, ErrorKind, JobId, site_clock};
 use fleet_gateway::ActingClient;
 use fleet_model::queues::record::{QueueRules, Terms};
+use fleet_model::{jobs, since};
 use fleet_node::{JobRequest, Node};
 use fleet_protocol::pb::v1;
-use fleet_site_access::Site;
+use fleet_site_access::{Site, read_failed};
+use fleet_store::StateReader;
 use fleet_submission::NamedWorkflow;
 use fleet_submission::enqueuing::{Row, accept, compared};
 use futures_util::{StreamExt, TryStreamExt};
@@ -28,6 +30,8 @@ impl Queues {
         mut request: v1::AddJobsRequest,
     ) -> Result<v1::AddJobsResponse, Error> {
         self.submissions.check_reserve()?;
+        line_up(&self.site.reader()?, &mut request).map_err(read_failed)?;
+
         // A response without a batch tells the client that the rows are not kept.
         if let Some(file) = request.file.take()
             && self.keeps_rows(&request.queue)?
@@ -98,6 +102,26 @@ impl Queues {
     }
 }
 
+/// Gives the items of a series the ids of their lines: see [`JobId::of_line`].
+///
+/// Earlier releases use the items' own ids. So an item keeps its own id if a job has it, which makes a repeat after the upgrade add
+/// nothing, and as long as such a release may lead the site.
+fn line_up(reader: &StateReader, request: &mut v1::AddJobsRequest) -> Result<(), fleet_store::Error> {
+    let Some(series) = JobId::from_slice(&request.series_id) else { return Ok(()) };
+    if jobs::site(reader)?.gate < since::RELEASE_0_6 {
+        return Ok(());
+    }
+
+    for item in &mut request.items {
+        if let Some(own) = JobId::from_slice(&item.job_id)
+            && jobs::job(reader, own)?.is_none()
+        {
+            item.job_id = JobId::of_line(series, item.line).as_bytes().to_vec();
+        }
+    }
+    Ok(())
+}
+
 /// The name of the workflow that a queue has for its items.
 pub(crate) fn workflow_of(queue: &str, rules: &QueueRules) -> Result<String, Error> {
     rules.workflow.clone().ok_or_else(|| {
@@ -161,7 +185,31 @@ pub(crate) async fn add(node: &Node, site: &Site, taken: Taken, row: Option<Row>
 
 #[cfg(test)]
 mod tests {
+    use fleet_model::command::Action;
+    use fleet_model::jobs::command::Submission;
+    use fleet_site_fixtures::{DEFINITION, job_spec, site};
+    use fleet_store::Content;
+
     use super::*;
+
+    #[tokio::test]
+    async fn item_that_an_earlier_release_has_added_keeps_its_id() {
+        let site = site().await;
+        let [series, added, new] = [(); 3].map(|()| JobId::generate());
+        let (input, definition) = (Content::inline("{}"), Some(Content::inline(DEFINITION)));
+        let submission = Submission { job: added, spec: job_spec(), priority: 10, input, definition };
+        site.propose(Action::Submit(Box::new(submission))).await.unwrap();
+
+        let ids_in = |series_id: &[u8]| {
+            let item = |job: JobId, line| v1::JobItem { job_id: job.as_bytes().to_vec(), line, ..Default::default() };
+            let items = vec![item(added, 1), item(new, 2)];
+            let mut request = v1::AddJobsRequest { items, series_id: series_id.to_vec(), ..Default::default() };
+            line_up(&site.reader().unwrap(), &mut request).unwrap();
+            request.items.iter().map(|item| JobId::from_slice(&item.job_id).unwrap()).collect::<Vec<_>>()
+        };
+        assert_eq!(ids_in(series.as_bytes()), [added, JobId::of_line(series, 2)]);
+        assert_eq!(ids_in(&[]), [added, new]);
+    }
 
     #[test]
     fn request_has_a_limited_number_of_items() {

@@ -157,6 +157,7 @@ pub(super) async fn add(calls: Calls, request: Items) -> Result<AddedJobs, Error
         ..Default::default()
     };
     let mut corrections = new.clone();
+    new.series_id = run.as_bytes().to_vec();
 
     let mut results = Vec::new();
     let mut lines = HashSet::new();
