@@ -42,9 +42,8 @@ def insert(bench: Bench, cleanup: ExitStack, scale: int) -> Comparison:
     url = f"sqlite:{path}"
     tasks = [
         call("sql.execute", {"url": url, "sql": orders.create_statement}),
-        call("files.readCsv", {"path": str(orders.csv_file)}),
         call("sql.execute", {
-            "url": url, "sql": orders.insert_statement, "parameterSets": expression("[.rows[] | [.[]]]"),
+            "url": url, "sql": orders.insert_statement, "path": str(orders.csv_file), "columns": list(orders.columns),
         }),
     ]
     comparison = Comparison(orders.label, "sqlite3", peer, job_and_run(bench, cleanup, tasks))

@@ -386,7 +386,7 @@ impl Effects {
             Effect::Emit(event) => EffectReport::of(match event.reservation() {
                 Some(detail) => Outcome::Err(ErrorObject::standard("authorization", 403, "event not allowed", detail)),
                 // Nothing is sent from here: the record of the result publishes the event.
-                None => Outcome::Ok(event.to_json()),
+                None => Outcome::of(event.to_json()),
             }),
             Effect::Secret(_) => {
                 let detail = "the effect contains another effect with secrets";
@@ -478,11 +478,6 @@ impl Effects {
     pub async fn end_tools(&self, job: JobId) {
         self.inner.code.leave(job).await;
         self.inner.tools.end(Some(job)).await;
-    }
-
-    /// Lets the processes with code that wait for a job exit in order, and keeps no further one. Call it before a planned stop.
-    pub async fn close_idle_code(&self) {
-        self.inner.code.close().await;
     }
 
     /// Ends all tool servers and detached processes, waits until they have exited, and closes all subscriptions.

@@ -4,8 +4,7 @@ use std::io;
 
 use fleet_core::limits::{EARLY_RESULT_BYTES_MAX, EFFECT_RESULT_BYTES_MAX, EFFECT_RESULT_VALUES_MAX};
 use fleet_semantics::Semantics;
-use fleet_workflow::machine::event::ErrorObject;
-use serde_json::Value;
+use fleet_workflow::machine::event::{ErrorObject, Json};
 
 /// Measures JSON text without parsing it.
 #[derive(Default)]
@@ -65,7 +64,14 @@ pub(crate) fn check_text(json: &str) -> Result<(), ErrorObject> {
 }
 
 /// Refuses a `result` that is too large for a job with this `interpreter` version.
-pub(crate) fn check(result: &Value, interpreter: u32) -> Result<(), ErrorObject> {
+pub(crate) fn check(result: &Json, interpreter: u32) -> Result<(), ErrorObject> {
+    // Each value has at least one byte.
+    let is_short = |text: &str| text.len() <= EFFECT_RESULT_VALUES_MAX.min(bytes_max(interpreter));
+    if result.text().is_some_and(is_short) { Ok(()) } else { check_value(result, interpreter) }
+}
+
+/// The same for any value.
+pub(crate) fn check_value(result: &impl serde::Serialize, interpreter: u32) -> Result<(), ErrorObject> {
     let mut meter = Meter::default();
     serde_json::to_writer(&mut meter, result).map_err(|error| too_large(error.to_string()))?;
     let bytes_max = bytes_max(interpreter);
@@ -96,7 +102,9 @@ mod tests {
 
     #[test]
     fn jobs_of_early_versions_keep_their_limit() {
-        let result = json!("x".repeat(EARLY_RESULT_BYTES_MAX));
-        assert!(check(&result, 8).is_err() && check(&result, 9).is_ok());
+        let value = json!("x".repeat(EARLY_RESULT_BYTES_MAX));
+        for result in [Json::write(&value).unwrap(), value.into()] {
+            assert!(check(&result, 8).is_err() && check(&result, 9).is_ok());
+        }
     }
 }

@@ -4,12 +4,54 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use fleet_tool_api::protocol::OMITS_TEXT;
 pub use fleet_tool_api::protocol::{ERROR, FILE_URI, HAS_STATE, IDEMPOTENCY_KEY, REQUEST_BYTES_MAX, agreed_version};
+use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::{Call, FILE_BYTES_MAX, Failure, File, Reply, Server};
+use crate::{Call, FILE_BYTES_MAX, Failure, File, Json, Reply, Server};
+
+/// A message of the server. It is made of parts, because a large result must not be copied.
+#[derive(Debug, Serialize)]
+pub struct Response {
+    jsonrpc: &'static str,
+    /// That of the request.
+    pub id: Value,
+    #[serde(flatten)]
+    body: Body,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+enum Body {
+    Result(Value),
+    #[serde(rename = "result")]
+    Call(Box<CallResult>),
+    Error {
+        code: i32,
+        message: String,
+    },
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct CallResult {
+    content: Vec<Value>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    structured_content: Option<Json>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_error: bool,
+    #[serde(rename = "_meta")]
+    meta: Value,
+}
+
+impl Response {
+    /// Its JSON, in one line.
+    pub fn text(&self) -> String {
+        serde_json::to_string(self).expect("all keys are texts")
+    }
+}
 
 /// The response of the server `name` to `message`; `None` for notifications and responses.
-pub fn respond(name: &str, server: &mut dyn Server, message: &[u8]) -> Option<Value> {
+pub fn respond(name: &str, server: &mut dyn Server, message: &[u8]) -> Option<Response> {
     let mut request = match serde_json::from_slice::<Value>(message) {
         Ok(request) if request.is_object() => request,
         Ok(_) => return Some(error(&Value::Null, -32600, "a message must be a JSON object")),
@@ -17,48 +59,49 @@ pub fn respond(name: &str, server: &mut dyn Server, message: &[u8]) -> Option<Va
     };
     let parameters = request["params"].take();
     let (id, method) = (request.get("id")?, request.get("method")?.as_str().unwrap_or_default());
-    let result = match method {
-        "initialize" => json!({
+    let body = match method {
+        "initialize" => Body::Result(json!({
             "protocolVersion": agreed_version(&parameters["protocolVersion"]),
             "capabilities": {"tools": {}},
             "serverInfo": {"name": format!("fleet-tools {name}"), "version": env!("CARGO_PKG_VERSION")},
-        }),
-        "ping" => json!({}),
+        })),
+        "ping" => Body::Result(json!({})),
         "tools/list" => {
-            json!({"tools": server.tools().into_iter().filter(|tool| tool.obstacle.is_none()).collect::<Vec<_>>()})
+            let offered: Vec<_> = server.tools().into_iter().filter(|tool| tool.obstacle.is_none()).collect();
+            Body::Result(json!({"tools": offered}))
         }
-        "tools/call" => call(server, parameters),
+        "tools/call" => Body::Call(Box::new(call(server, parameters))),
         _ => return Some(error(id, -32601, &format!("there is no method `{method}`"))),
     };
-    Some(Value::from_iter([("jsonrpc", "2.0".into()), ("id", id.clone()), ("result", result)]))
+    Some(Response { jsonrpc: "2.0", id: id.clone(), body })
 }
 
 /// An error of JSON-RPC.
-pub fn error(id: &Value, code: i32, message: &str) -> Value {
-    json!({"jsonrpc": "2.0", "id": id, "error": {"code": code, "message": message}})
+pub fn error(id: &Value, code: i32, message: &str) -> Response {
+    Response { jsonrpc: "2.0", id: id.clone(), body: Body::Error { code, message: message.to_owned() } }
 }
 
-fn call(server: &mut dyn Server, mut parameters: Value) -> Value {
+fn call(server: &mut dyn Server, mut parameters: Value) -> CallResult {
     let arguments = parameters.get_mut("arguments").map(Value::take).unwrap_or_default();
     let call = Call { idempotency_key: parameters["_meta"][IDEMPOTENCY_KEY].as_str().map(str::to_owned) };
     let tool = parameters["name"].as_str().unwrap_or_default();
     let outcome = server.call(tool, arguments, &call).and_then(within_limit);
-    let mut result = match outcome {
+
+    let has_state = server.has_state();
+    match outcome {
         Ok(Reply { value, files }) => {
             // A client takes `null` for a missing `structuredContent`.
-            let needs_text = parameters["_meta"][OMITS_TEXT] != true || value.is_null();
-            let text = needs_text.then(|| value.to_string());
-            // Without the macro `json`, which would copy them.
-            Value::from_iter([("content", content(text, &files).into()), ("structuredContent", value)])
+            let is_null = value.text().map_or_else(|| value.is_null(), |text| text == "null");
+            let text = (parameters["_meta"][OMITS_TEXT] != true || is_null).then(|| value.to_string());
+            let meta = json!({HAS_STATE: has_state});
+            CallResult { content: content(text, &files), structured_content: Some(value), is_error: false, meta }
         }
         Err(Failure { kind, message, files }) => {
             let (kind, status) = kind.error();
-            let meta = json!({ERROR: {"type": kind, "status": status}});
-            json!({"content": content(Some(message), &files), "isError": true, "_meta": meta})
+            let meta = json!({ERROR: {"type": kind, "status": status}, HAS_STATE: has_state});
+            CallResult { content: content(Some(message), &files), structured_content: None, is_error: true, meta }
         }
-    };
-    result["_meta"][HAS_STATE] = server.has_state().into();
-    result
+    }
 }
 
 fn within_limit(reply: Reply) -> Result<Reply, Failure> {
@@ -100,7 +143,7 @@ mod tests {
         }
 
         fn call(&mut self, _: &str, arguments: Value, _: &Call) -> Result<Reply, Failure> {
-            Ok(Reply { value: arguments, files: Vec::new() })
+            Ok(arguments.into())
         }
 
         fn has_state(&self) -> bool {
@@ -118,6 +161,7 @@ mod tests {
         ] {
             let request = json!({"id": 1, "method": "tools/call", "params": {"arguments": value, "_meta": meta}});
             let response = respond("echo", &mut Echo, request.to_string().as_bytes()).unwrap();
+            let response: Value = response.text().parse().unwrap();
             assert_eq!([&response["result"]["content"], &response["result"]["structuredContent"]], [&content, &value]);
         }
     }

@@ -34,7 +34,7 @@ struct Session {
     server: Box<dyn Server>,
     used_at: Instant,
     /// The idempotency key, tool and arguments of the last call that had a key, and its response.
-    last_call: Option<(Value, Value)>,
+    last_call: Option<(Value, protocol::Response)>,
 }
 
 impl Sessions {
@@ -126,11 +126,11 @@ impl Session {
         });
         let response = match &mut self.last_call {
             Some((last, response)) if call.as_ref() == Some(last) => {
-                response["id"] = id;
-                Some(response.to_string())
+                response.id = id;
+                Some(response.text())
             }
             _ => protocol::respond(server, self.server.as_mut(), bytes).map(|response| {
-                let text = response.to_string();
+                let text = response.text();
                 self.last_call = call.map(|call| (call, response)).or(self.last_call.take());
                 text
             }),

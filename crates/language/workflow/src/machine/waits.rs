@@ -15,13 +15,15 @@ use super::tasks::Kind;
 use super::tool_warnings::{self, ToolWarning, Warned};
 use super::trace::Traced;
 use super::{Machine, fault};
-use crate::expr::val::weighing::json_bytes;
 use crate::expr::{VALUE_DEPTH_MAX, Val};
 
 impl Machine {
     /// Dispatches an event to the task that is waiting for it.
     pub(super) fn dispatch(&mut self, event: &Event) {
-        self.note_new_bytes(data_bytes(event));
+        let result = result_of(event);
+        self.note_new_bytes(data_bytes(event, result.as_ref()));
+        let result = result.unwrap_or_default();
+
         match event {
             Event::Started { at_ms, scheduled_ms } => self.begin(*at_ms, *scheduled_ms),
             Event::EffectStarted { path, .. } => {
@@ -32,7 +34,7 @@ impl Machine {
             Event::EffectEnded { path, outcome, warnings, session, .. } => {
                 let Some(waiting) = self.take_outstanding(path, Purpose::is_effect) else { return };
                 self.note_session(&waiting.command, outcome, session.as_ref());
-                self.pass_outcome(&waiting, path, outcome, warnings);
+                self.pass_outcome(&waiting, path, outcome, result, warnings);
             }
             Event::EffectLost { path, .. } => {
                 let Some(waiting) = self.take_outstanding(path, Purpose::is_effect) else { return };
@@ -61,8 +63,8 @@ impl Machine {
                 if let Some(id) = awaits.and_then(|waiting| waiting.activation) {
                     // A decided approval sends no more messages.
                     self.cancel_children(id);
-                    self.warn_of_rounded_result(id, outcome);
-                    self.effect_ended(id, outcome);
+                    self.warn_of_rounded_value(id, &result);
+                    self.effect_ended(id, outcome, result);
                 }
             }
             // The command was issued together with its cause.
@@ -79,8 +81,15 @@ impl Machine {
         }
     }
 
-    /// Gives the `outcome` of the effect at `path` to the task that was `waiting` for it.
-    fn pass_outcome(&mut self, waiting: &Waiting, path: &EffectPath, outcome: &Outcome, warnings: &[ProcessWarning]) {
+    /// Gives the `outcome` of the effect at `path` to the task that was `waiting` for it. `result` is its value.
+    fn pass_outcome(
+        &mut self,
+        waiting: &Waiting,
+        path: &EffectPath,
+        outcome: &Outcome,
+        result: Val,
+        warnings: &[ProcessWarning],
+    ) {
         if let Some(id) = waiting.activation.filter(|_| !warnings.is_empty()) {
             let warnings: Vec<ToolWarning> = warnings.iter().copied().map(ToolWarning::from).collect();
             if let Err(error) = self.check_warnings(id, &warnings) {
@@ -98,9 +107,9 @@ impl Machine {
                 if warnings.contains(&ProcessWarning::RoundedInteger) {
                     self.state.has_rounded = true;
                 } else {
-                    self.warn_of_rounded_result(id, outcome);
+                    self.warn_of_rounded_value(id, &result);
                 }
-                self.effect_ended(id, outcome);
+                self.effect_ended(id, outcome, result);
             }
         }
     }
@@ -135,11 +144,11 @@ impl Machine {
         Ok(())
     }
 
-    fn effect_ended(&mut self, id: ActivationId, outcome: &Outcome) {
+    fn effect_ended(&mut self, id: ActivationId, outcome: &Outcome, result: Val) {
         let workflow = Arc::clone(&self.workflow);
         let kind = self.state.activations.get(&id).map(|activation| &workflow.tasks[activation.task].kind);
-        if let (Some(Kind::Tool(_)), Outcome::Ok(result)) = (kind, outcome)
-            && let Err(error) = self.check_warnings(id, &tool_warnings::read(result))
+        if let Some(Kind::Tool(_)) = kind
+            && let Err(error) = self.check_warnings(id, &tool_warnings::of_result(&result))
         {
             return self.fault(id, error);
         }
@@ -147,7 +156,7 @@ impl Machine {
         let Some(activation) = self.state.activations.get(&id) else { return };
         match outcome {
             Outcome::Err(error) => self.fault(id, ErrorObject { instance: None, ..error.clone() }),
-            Outcome::Ok(value) => {
+            Outcome::Ok(_) => {
                 let goes_on = match &self.workflow.tasks[activation.task].kind {
                     Kind::Process(plan) => !plan.awaits,
                     Kind::AsyncApi(_) | Kind::Log(_) => true,
@@ -156,7 +165,7 @@ impl Machine {
                 };
                 // A message, an approval without a form, and a process that the task does not wait for have no result:
                 // the task continues with its input.
-                let output = if goes_on { activation.input.clone() } else { Val::from(value) };
+                let output = if goes_on { activation.input.clone() } else { result };
                 if output.depth() > VALUE_DEPTH_MAX {
                     let detail = format!("the result is nested deeper than {VALUE_DEPTH_MAX} levels");
                     self.fault(id, fault::runtime(detail));
@@ -348,12 +357,21 @@ impl Machine {
     }
 }
 
-/// The estimated size of the data that `event` brings into the job.
-fn data_bytes(event: &Event) -> u64 {
+/// The result of the effect or the child job that `event` ends. This is the only time that a running job parses a large one.
+fn result_of(event: &Event) -> Option<Val> {
     match event {
         Event::EffectEnded { outcome: Outcome::Ok(result), .. }
-        | Event::ChildEnded { outcome: Outcome::Ok(result), .. } => json_bytes(result),
+        | Event::ChildEnded { outcome: Outcome::Ok(result), .. } => {
+            Some(result.read().expect("each kind of JSON value is accepted"))
+        }
+        _ => None,
+    }
+}
+
+/// The estimated size of the data that `event` brings into the job.
+fn data_bytes(event: &Event, result: Option<&Val>) -> u64 {
+    match event {
         Event::EventReceived { .. } | Event::EventEmitted { .. } => EVENT_BYTES_MAX as u64,
-        _ => 0,
+        _ => result.map_or(0, Val::bytes),
     }
 }

@@ -68,7 +68,7 @@ impl Guarded {
 
     /// Writes to the child's standard input.
     pub(crate) async fn write(&mut self, text: String) {
-        let _ = self.order(&ToGuard::Input(text)).await;
+        let _ = self.order(&ToGuard::Input(text.into_bytes())).await;
     }
 
     /// Closes the child's standard input.
