@@ -9,7 +9,7 @@ from ..bench import Bench
 from ..comparison import Comparison, Row
 from ..orders import SMALL_ORDER_COUNT
 from ..processes import command
-from ..workflows import call, expression
+from ..workflows import call
 from .interfaces import job_and_run, judged_by_file, reader_interfaces
 
 TOTALS = """

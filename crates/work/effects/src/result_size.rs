@@ -57,7 +57,7 @@ pub(crate) fn bytes_max(interpreter: u32) -> usize {
 /// Refuses `json` before it is parsed, if it has too many values.
 pub(crate) fn check_text(json: &str) -> Result<(), ErrorObject> {
     let mut meter = Meter::default();
-    if json.len() > EFFECT_RESULT_VALUES_MAX {
+    if may_have_too_many_values(json) {
         meter.add(json.as_bytes());
     }
     meter.check_values()
@@ -65,9 +65,8 @@ pub(crate) fn check_text(json: &str) -> Result<(), ErrorObject> {
 
 /// Refuses a `result` that is too large for a job with this `interpreter` version.
 pub(crate) fn check(result: &Json, interpreter: u32) -> Result<(), ErrorObject> {
-    // Each value has at least one byte.
-    let is_short = |text: &str| text.len() <= EFFECT_RESULT_VALUES_MAX.min(bytes_max(interpreter));
-    if result.text().is_some_and(is_short) { Ok(()) } else { check_value(result, interpreter) }
+    let is_small = |text: &str| text.len() <= bytes_max(interpreter) && !may_have_too_many_values(text);
+    if result.text().is_some_and(is_small) { Ok(()) } else { check_value(result, interpreter) }
 }
 
 /// The same for any value.
@@ -79,6 +78,11 @@ pub(crate) fn check_value(result: &impl serde::Serialize, interpreter: u32) -> R
         return Err(too_large(format!("the result has {} bytes as JSON; the limit is {bytes_max}", meter.bytes)));
     }
     meter.check_values()
+}
+
+/// Unlike a [`Meter`], this also counts the marks inside of strings, which lets it look at many bytes at once.
+fn may_have_too_many_values(json: &str) -> bool {
+    json.bytes().filter(|byte| matches!(byte, b',' | b'[' | b'{')).count() > EFFECT_RESULT_VALUES_MAX
 }
 
 fn too_large(detail: String) -> ErrorObject {
