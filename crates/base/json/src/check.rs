@@ -4,13 +4,10 @@
 
 use std::fmt;
 
-use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
+use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 
-/// `serde_json` reads an object with this key as the JSON in its text.
-const SPECIAL_KEY: &str = "$serde_json::private::RawValue";
-
-pub(crate) fn is_readable(text: &str) -> bool {
-    serde_json::from_str::<Readable>(text).is_ok()
+pub(crate) fn readable(text: &str) -> serde_json::Result<()> {
+    serde_json::from_str::<Readable>(text).map(drop)
 }
 
 struct Readable;
@@ -48,8 +45,8 @@ impl<'de> Visitor<'de> for Readable {
         Ok(self)
     }
 
-    fn visit_str<E: Error>(self, text: &str) -> Result<Self, E> {
-        if text == SPECIAL_KEY { Err(E::custom("only a `Value` can tell")) } else { Ok(self) }
+    fn visit_str<E>(self, _: &str) -> Result<Self, E> {
+        Ok(self)
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Self, A::Error> {

@@ -1,10 +1,10 @@
 //! JSON that stays text for as long as nobody looks into it.
 //!
 //! A table with 100,000 rows passes from a tool through the robot into the journal, and only the interpreter reads its values. As a
-//! [`Value`], it would take ten times the memory of its text, and each station would parse, measure and write it again. A [`Json`]
+//! [`Value`], it would take ten times the memory of its text, and each station would build, walk and free it again. A [`Json`]
 //! carries the text instead. It still reads like a `Value`, which it parses on the first such use.
 //!
-//! Invariant: the text can be parsed into a `Value`, and has no line break, so it fits into a message of one line.
+//! Invariant: the text can be parsed into a `Value`.
 
 mod check;
 
@@ -15,44 +15,52 @@ use std::sync::OnceLock;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
-use serde_json::value::{RawValue, to_raw_value};
 
 /// A JSON value, as text or parsed.
 #[derive(Clone)]
 pub struct Json {
-    /// Without it, the value is set.
-    text: Option<Box<RawValue>>,
-    value: OnceLock<Value>,
+    text: Option<Box<Text>>,
+    /// It counts only without a text.
+    value: Value,
+}
+
+#[derive(Clone)]
+struct Text {
+    json: String,
+    parsed: OnceLock<Value>,
+}
+
+impl Text {
+    /// By the invariant, this cannot fail.
+    fn parse(json: &str) -> Value {
+        serde_json::from_str(json).unwrap_or_default()
+    }
 }
 
 impl Json {
-    /// Keeps `text` from outside. It is parsed at once if it has several lines, whose indentation is not worth storing.
+    /// Keeps `text` from outside.
     ///
     /// # Errors
     /// If it is no JSON, or has no `Value`, such as the number `1e999`.
     pub fn parse(text: &str) -> serde_json::Result<Self> {
-        let line = text.trim_ascii();
-        if line.contains(['\n', '\r']) || !check::is_readable(text) {
-            return serde_json::from_str::<Value>(text).map(Self::from);
-        }
-        RawValue::from_string(line.to_owned()).map(Self::of_text)
+        check::readable(text).map(|()| Self::of_text(text.trim_ascii().to_owned()))
     }
 
-    /// Writes `value`, which this program has made, without building a `Value` for it.
+    /// Writes `value`, which this program has made, in one line and without building a `Value` for it.
     ///
     /// # Errors
     /// If JSON cannot express it.
     pub fn write(value: &impl Serialize) -> serde_json::Result<Self> {
-        to_raw_value(value).map(Self::of_text)
+        serde_json::to_string(value).map(Self::of_text)
     }
 
-    fn of_text(text: Box<RawValue>) -> Self {
-        Self { text: Some(text), value: OnceLock::new() }
+    fn of_text(json: String) -> Self {
+        Self { text: Some(Box::new(Text { json, parsed: OnceLock::new() })), value: Value::Null }
     }
 
     /// The text, unless this was made from a `Value` or was changed.
     pub fn text(&self) -> Option<&str> {
-        self.text.as_deref().map(RawValue::get)
+        self.text.as_ref().map(|text| text.json.as_str())
     }
 
     /// Reads it as a `T`, without building a `Value` for it.
@@ -71,7 +79,7 @@ impl Json {
 
 impl From<Value> for Json {
     fn from(value: Value) -> Self {
-        Self { text: None, value: OnceLock::from(value) }
+        Self { text: None, value }
     }
 }
 
@@ -79,16 +87,17 @@ impl Deref for Json {
     type Target = Value;
 
     fn deref(&self) -> &Value {
-        self.value.get_or_init(|| serde_json::from_str(self.text().unwrap_or_default()).expect("the text was checked"))
+        self.text.as_ref().map_or(&self.value, |text| text.parsed.get_or_init(|| Text::parse(&text.json)))
     }
 }
 
 impl DerefMut for Json {
     /// Gives up the text, which a change would outdate.
     fn deref_mut(&mut self) -> &mut Value {
-        let _parsed: &Value = self;
-        self.text = None;
-        self.value.get_mut().expect("it was just parsed")
+        if let Some(Text { json, parsed }) = self.text.take().map(|text| *text) {
+            self.value = parsed.into_inner().unwrap_or_else(|| Text::parse(&json));
+        }
+        &mut self.value
     }
 }
 
@@ -122,12 +131,12 @@ impl fmt::Display for Json {
     }
 }
 
-/// Only the serializers of `serde_json` can write it.
+/// A text is read and written part by part. `RawValue` could copy it, but its feature lets one key change the type of any object.
 impl Serialize for Json {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        match &self.text {
-            Some(text) => text.serialize(serializer),
-            None => (**self).serialize(serializer),
+        match self.text() {
+            Some(text) => serde_transcode::transcode(&mut serde_json::Deserializer::from_str(text), serializer),
+            None => self.value.serialize(serializer),
         }
     }
 }
@@ -145,30 +154,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_is_written_as_it_came_until_it_is_changed() {
-        let mut rows = Json::parse(" {\"a\": [1.50, \"\\u00e9\"]}\n").unwrap();
-        assert_eq!(rows, json!({"a": [1.5, "é"]}));
-        assert_eq!(serde_json::to_string(&[&rows]).unwrap(), r#"[{"a": [1.50, "\u00e9"]}]"#);
+    fn text_is_written_like_its_value_and_kept_until_a_change() {
+        let mut rows = Json::parse(" {\"a\": [1.50, -0,\n 18446744073709551616, \"\\u00e9\", null]}\n").unwrap();
+        let value = serde_json::from_str::<Value>(rows.text().unwrap()).unwrap();
+        assert_eq!(serde_json::to_string(&rows).unwrap(), value.to_string());
+        assert_eq!(rows, value);
 
         rows["a"] = json!(2);
         assert_eq!((rows.text(), rows.to_string().as_str()), (None, r#"{"a":2}"#));
     }
 
     #[test]
-    fn text_with_several_lines_becomes_one() {
-        for text in ["[1,\n 2]", "[1,\r2]"] {
-            assert_eq!(Json::parse(text).unwrap().to_string(), "[1,2]");
-        }
-    }
-
-    #[test]
     fn text_is_refused_exactly_if_it_has_no_value() {
         let nested = |depth: usize| format!("{}{}", "[".repeat(depth), "]".repeat(depth));
-        let special = r#"{"$serde_json::private::RawValue": "{"}"#;
         let (deep, too_deep) = (nested(127), nested(128));
-        for text in
-            ["", "1 2", "[1,]", "\u{c}1", "[1e999]", r#"["\ud800"]"#, r#"{"\udc00":1}"#, special, &deep, &too_deep]
-        {
+        for text in ["", "1 2", "[1,]", "\u{c}1", "[1e999]", r#"["\ud800"]"#, r#"{"\udc00":1}"#, &deep, &too_deep] {
             let expected = serde_json::from_str::<Value>(text).map_err(|error| error.to_string());
             assert_eq!(Json::parse(text).map(Json::into_value).map_err(|error| error.to_string()), expected, "{text}");
         }

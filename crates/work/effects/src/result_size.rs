@@ -65,7 +65,8 @@ pub(crate) fn check_text(json: &str) -> Result<(), ErrorObject> {
 
 /// Refuses a `result` that is too large for a job with this `interpreter` version.
 pub(crate) fn check(result: &Json, interpreter: u32) -> Result<(), ErrorObject> {
-    let is_small = |text: &str| text.len() <= bytes_max(interpreter) && !may_have_too_many_values(text);
+    // The journal may write a number longer, but at most four times, as for `1e15`.
+    let is_small = |text: &str| 4 * text.len() <= bytes_max(interpreter) && !may_have_too_many_values(text);
     if result.text().is_some_and(is_small) { Ok(()) } else { check_value(result, interpreter) }
 }
 

@@ -1,52 +1,49 @@
 //! The server's side of the Model Context Protocol: one response for each request. It knows no transport.
 
+use std::fmt;
+
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use fleet_tool_api::protocol::OMITS_TEXT;
 pub use fleet_tool_api::protocol::{ERROR, FILE_URI, HAS_STATE, IDEMPOTENCY_KEY, REQUEST_BYTES_MAX, agreed_version};
-use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::{Call, FILE_BYTES_MAX, Failure, File, Json, Reply, Server};
 
 /// A message of the server. It is made of parts, because a large result must not be copied.
-#[derive(Debug, Serialize)]
+#[derive(Debug)]
 pub struct Response {
-    jsonrpc: &'static str,
     /// That of the request.
     pub id: Value,
-    #[serde(flatten)]
     body: Body,
 }
 
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
+#[derive(Debug)]
 enum Body {
     Result(Value),
-    #[serde(rename = "result")]
-    Call(Box<CallResult>),
-    Error {
-        code: i32,
-        message: String,
+    /// The result of a tool that has succeeded.
+    Structured {
+        content: Value,
+        structured: Json,
+        meta: Value,
     },
+    Error(Value),
 }
 
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct CallResult {
-    content: Vec<Value>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    structured_content: Option<Json>,
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    is_error: bool,
-    #[serde(rename = "_meta")]
-    meta: Value,
-}
-
-impl Response {
-    /// Its JSON, in one line.
-    pub fn text(&self) -> String {
-        serde_json::to_string(self).expect("all keys are texts")
+/// Its JSON, in one line.
+impl fmt::Display for Response {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, r#"{{"jsonrpc":"2.0","id":{},"#, self.id)?;
+        match &self.body {
+            Body::Result(result) => write!(formatter, r#""result":{result}}}"#),
+            Body::Structured { content, structured, meta } => {
+                write!(
+                    formatter,
+                    r#""result":{{"content":{content},"structuredContent":{structured},"_meta":{meta}}}}}"#
+                )
+            }
+            Body::Error(error) => write!(formatter, r#""error":{error}}}"#),
+        }
     }
 }
 
@@ -70,18 +67,18 @@ pub fn respond(name: &str, server: &mut dyn Server, message: &[u8]) -> Option<Re
             let offered: Vec<_> = server.tools().into_iter().filter(|tool| tool.obstacle.is_none()).collect();
             Body::Result(json!({"tools": offered}))
         }
-        "tools/call" => Body::Call(Box::new(call(server, parameters))),
+        "tools/call" => call(server, parameters),
         _ => return Some(error(id, -32601, &format!("there is no method `{method}`"))),
     };
-    Some(Response { jsonrpc: "2.0", id: id.clone(), body })
+    Some(Response { id: id.clone(), body })
 }
 
 /// An error of JSON-RPC.
 pub fn error(id: &Value, code: i32, message: &str) -> Response {
-    Response { jsonrpc: "2.0", id: id.clone(), body: Body::Error { code, message: message.to_owned() } }
+    Response { id: id.clone(), body: Body::Error(json!({"code": code, "message": message})) }
 }
 
-fn call(server: &mut dyn Server, mut parameters: Value) -> CallResult {
+fn call(server: &mut dyn Server, mut parameters: Value) -> Body {
     let arguments = parameters.get_mut("arguments").map(Value::take).unwrap_or_default();
     let call = Call { idempotency_key: parameters["_meta"][IDEMPOTENCY_KEY].as_str().map(str::to_owned) };
     let tool = parameters["name"].as_str().unwrap_or_default();
@@ -94,12 +91,12 @@ fn call(server: &mut dyn Server, mut parameters: Value) -> CallResult {
             let is_null = value.text().map_or_else(|| value.is_null(), |text| text == "null");
             let text = (parameters["_meta"][OMITS_TEXT] != true || is_null).then(|| value.to_string());
             let meta = json!({HAS_STATE: has_state});
-            CallResult { content: content(text, &files), structured_content: Some(value), is_error: false, meta }
+            Body::Structured { content: content(text, &files).into(), structured: value, meta }
         }
         Err(Failure { kind, message, files }) => {
             let (kind, status) = kind.error();
             let meta = json!({ERROR: {"type": kind, "status": status}, HAS_STATE: has_state});
-            CallResult { content: content(Some(message), &files), structured_content: None, is_error: true, meta }
+            Body::Result(json!({"content": content(Some(message), &files), "isError": true, "_meta": meta}))
         }
     }
 }
@@ -161,7 +158,7 @@ mod tests {
         ] {
             let request = json!({"id": 1, "method": "tools/call", "params": {"arguments": value, "_meta": meta}});
             let response = respond("echo", &mut Echo, request.to_string().as_bytes()).unwrap();
-            let response: Value = response.text().parse().unwrap();
+            let response: Value = response.to_string().parse().unwrap();
             assert_eq!([&response["result"]["content"], &response["result"]["structuredContent"]], [&content, &value]);
         }
     }

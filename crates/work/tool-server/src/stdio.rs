@@ -27,8 +27,7 @@ pub fn serve(name: &str, server: &mut dyn Server, mut input: impl BufRead, outpu
             protocol::respond(name, server, &line)
         };
         if let Some(response) = response {
-            serde_json::to_writer(&mut output, &response)?;
-            output.write_all(b"\n")?;
+            writeln!(output, "{response}")?;
             output.flush()?;
         }
     }

@@ -34,7 +34,7 @@ fn reject(status: StatusCode, reason: impl Into<String>) -> Rejection {
 
 impl IntoResponse for Rejection {
     fn into_response(self) -> Response {
-        let mut response = json(self.0, protocol::error(&Value::Null, -32600, &self.1).text().into());
+        let mut response = json(self.0, protocol::error(&Value::Null, -32600, &self.1).to_string().into());
         match self.0 {
             StatusCode::UNAUTHORIZED => {
                 response.headers_mut().insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"))

@@ -127,10 +127,10 @@ impl Session {
         let response = match &mut self.last_call {
             Some((last, response)) if call.as_ref() == Some(last) => {
                 response.id = id;
-                Some(response.text())
+                Some(response.to_string())
             }
             _ => protocol::respond(server, self.server.as_mut(), bytes).map(|response| {
-                let text = response.text();
+                let text = response.to_string();
                 self.last_call = call.map(|call| (call, response)).or(self.last_call.take());
                 text
             }),

@@ -361,9 +361,7 @@ impl Machine {
 fn result_of(event: &Event) -> Option<Val> {
     match event {
         Event::EffectEnded { outcome: Outcome::Ok(result), .. }
-        | Event::ChildEnded { outcome: Outcome::Ok(result), .. } => {
-            Some(result.read().expect("each kind of JSON value is accepted"))
-        }
+        | Event::ChildEnded { outcome: Outcome::Ok(result), .. } => result.read().ok(),
         _ => None,
     }
 }

@@ -1,47 +1,39 @@
 //! The messages of a tool call. Their arguments and results may be large tables, which are neither copied nor parsed here. Pure.
 
+use fleet_workflow::json_text::JsonText;
 use fleet_workflow::machine::event::Json;
-use serde::{Deserialize, Serialize};
-use serde_json::value::RawValue;
+use serde::Serialize;
 use serde_json::{Map, Value};
+
+/// A shorter message is parsed whole, which is faster than finding its parts.
+const LONG_BYTES_MIN: usize = 4096;
 
 /// A message of a server.
 #[derive(Debug, Default)]
 pub(crate) struct Received {
-    /// The message, without the `structuredContent` of its result if that is in `structured`.
+    /// The message. The `structuredContent` of its result is `null` if that is in `structured`.
     pub(crate) message: Value,
     pub(crate) structured: Option<Json>,
-}
-
-/// A response whose result is an object.
-#[derive(Deserialize)]
-struct Response<'a> {
-    #[serde(borrow)]
-    result: ToolResult<'a>,
-    #[serde(flatten)]
-    rest: Map<String, Value>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct ToolResult<'a> {
-    #[serde(borrow)]
-    structured_content: &'a RawValue,
-    #[serde(flatten)]
-    rest: Map<String, Value>,
 }
 
 impl Received {
     /// The message in `line`; `None` if that is no JSON.
     pub(crate) fn read(line: &[u8]) -> Option<Self> {
-        let Ok(Response { result, mut rest }) = serde_json::from_slice(line) else {
-            return serde_json::from_slice::<Value>(line).ok().map(Self::from);
-        };
+        let line = str::from_utf8(line).ok()?;
+        let structured = (line.len() >= LONG_BYTES_MIN).then(|| structured_content(line)).flatten();
+        let Some(structured) = structured else { return line.parse::<Value>().ok().map(Self::from) };
 
-        let structured = Json::parse(result.structured_content.get()).ok()?;
-        rest.insert("result".to_owned(), result.rest.into());
-        Some(Self { message: rest.into(), structured: Some(structured).filter(|json| json.text() != Some("null")) })
+        let start = structured.as_ptr().addr() - line.as_ptr().addr();
+        let rest = [&line[..start], "null", &line[start + structured.len()..]].concat();
+        Some(Self { message: rest.parse().ok()?, structured: Some(Json::parse(structured).ok()?) })
     }
+}
+
+/// The part of `line` with the `structuredContent` of a result, unless that is `null`.
+fn structured_content(line: &str) -> Option<&str> {
+    let (_, result) = JsonText::new(line).ok()?.members().find(|(name, _)| name == "result")?;
+    let (_, structured) = result.members().find(|(name, _)| name == "structuredContent")?;
+    Some(structured.get()).filter(|text| *text != "null")
 }
 
 impl From<Value> for Received {
@@ -72,7 +64,8 @@ pub(super) fn call_line(call: &Value, arguments: &Value) -> String {
     };
     let params = Parameters { rest: without(&call["params"], "arguments"), arguments };
     let line = serde_json::to_string(&Request { rest: without(call, "params"), params });
-    line.expect("all keys are texts") + "\n"
+    // Writing cannot fail, because all keys are texts.
+    line.unwrap_or_default() + "\n"
 }
 
 #[cfg(test)]
@@ -82,21 +75,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn structured_result_stays_text() {
-        let line = br#"{"id":7,"result":{"content":[],"structuredContent":{"rows":[1.50]},"isError":false}}"#;
-        let Received { message, structured } = Received::read(line).unwrap();
-        assert_eq!(message, json!({"id": 7, "result": {"content": [], "isError": false}}));
-        assert_eq!(structured.unwrap().text(), Some(r#"{"rows":[1.50]}"#));
+    fn long_structured_result_stays_text() {
+        let rows = format!(r#"{{"rows":[{}1.50]}}"#, "1,".repeat(LONG_BYTES_MIN));
+        let line = format!(r#" {{"id":7,"result":{{"content":["é"],"structuredContent": {rows},"isError":false}}}}"#);
+        let Received { message, structured } = Received::read(line.as_bytes()).unwrap();
+        assert_eq!(
+            message,
+            json!({"id": 7, "result": {"content": ["é"], "structuredContent": null, "isError": false}})
+        );
+        assert_eq!(structured.unwrap().text(), Some(rows.as_str()));
     }
 
     #[test]
     fn other_messages_are_parsed_whole() {
-        for message in [json!({"id": 7, "result": 3}), json!({"id": 7, "result": {}}), json!({"method": "ping"})] {
+        let long = "x".repeat(LONG_BYTES_MIN);
+        for result in
+            [json!({"structuredContent": 3}), json!(long), json!({"content": long, "structuredContent": null})]
+        {
+            let message = json!({"id": 7, "result": result});
             let read = Received::read(message.to_string().as_bytes()).unwrap();
             assert_eq!((read.message, read.structured), (message, None));
         }
-        assert_eq!(Received::read(br#"{"id":7,"result":{"structuredContent":null}}"#).unwrap().structured, None);
-        assert!(Received::read(b"Welcome!").is_none());
+        assert!(Received::read(long.as_bytes()).is_none());
     }
 
     #[test]

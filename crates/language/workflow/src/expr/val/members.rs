@@ -70,8 +70,8 @@ impl Members {
         }
     }
 
-    pub(in crate::expr) fn iter(&self) -> impl ExactSizeIterator<Item = (&Arc<str>, &Val)> {
-        (0..self.len()).map(|position| self.get_index(position).expect("it is below the length"))
+    pub(in crate::expr) fn iter(&self) -> impl Iterator<Item = (&Arc<str>, &Val)> {
+        (0..self.len()).map_while(|position| self.get_index(position))
     }
 
     pub(in crate::expr) fn keys(&self) -> impl Iterator<Item = &Arc<str>> {

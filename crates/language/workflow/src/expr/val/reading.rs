@@ -23,7 +23,8 @@ impl<'de> Deserialize<'de> for Val {
 
 impl From<&Value> for Val {
     fn from(value: &Value) -> Self {
-        Self::deserialize(value).expect("each kind of JSON value is accepted")
+        // Each kind of JSON value is accepted.
+        Self::deserialize(value).unwrap_or_default()
     }
 }
 
