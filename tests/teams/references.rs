@@ -41,10 +41,9 @@ async fn each_namespace_has_its_own_references() {
     assert_eq!(listed(&teams.admin, "--reference INV-1 --queue invoices").await.len(), 2);
 
     let retry = submitted(&teams.beta, &format!("job retry {} --again", jobs[1])).await;
-    assert_eq!(
-        submitted(&teams.beta, &format!("submit {} --queue default --reference 1001", teams.echo("beta/order"))).await,
-        retry
-    );
+    let repeat =
+        format!(r#"submit {} --queue default --reference 1001 --input {{"team":"beta"}}"#, teams.echo("beta/order"));
+    assert_eq!(submitted(&teams.beta, &repeat).await, retry);
     let other = format!("submit {} --queue default --reference 1001", teams.echo("beta/refund"));
     refused(&teams.beta, &other, "runs another workflow, beta/order").await;
     let add = format!(

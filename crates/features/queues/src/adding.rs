@@ -102,21 +102,23 @@ impl Queues {
     }
 }
 
-/// Gives the items of a series the ids of their lines: see [`JobId::of_line`].
+/// Gives the rows of a file the ids of their lines: see [`JobId::of_line`].
 ///
-/// Earlier releases use the items' own ids. So an item keeps its own id if a job has it, which makes a repeat after the upgrade add
-/// nothing, and as long as such a release may lead the site.
+/// A repeat must find its first job by whichever id that has. Earlier releases use the items' own ids, so an item keeps its own one
+/// if a job has it, and as long as such a release may lead the site. Items without a file also keep theirs, unless they were rows.
 fn line_up(reader: &StateReader, request: &mut v1::AddJobsRequest) -> Result<(), fleet_store::Error> {
-    let Some(series) = JobId::from_slice(&request.series_id) else { return Ok(()) };
+    let batch = request.file.as_ref().map_or(&request.earlier_batch_id, |file| &file.batch_id);
+    let Some(batch) = JobId::from_slice(batch) else { return Ok(()) };
     if jobs::site(reader)?.gate < since::RELEASE_0_6 {
         return Ok(());
     }
 
-    for item in &mut request.items {
-        if let Some(own) = JobId::from_slice(&item.job_id)
-            && jobs::job(reader, own)?.is_none()
-        {
-            item.job_id = JobId::of_line(series, item.line).as_bytes().to_vec();
+    for item in request.items.iter_mut().filter(|item| item.line > 0) {
+        let Some(own) = JobId::from_slice(&item.job_id) else { continue };
+        let of_line = JobId::of_line(batch, item.line);
+        let is_row = request.file.is_some() || jobs::job(reader, of_line)?.is_some();
+        if is_row && jobs::job(reader, own)?.is_none() {
+            item.job_id = of_line.as_bytes().to_vec();
         }
     }
     Ok(())
@@ -193,22 +195,29 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn item_that_an_earlier_release_has_added_keeps_its_id() {
+    async fn repeated_item_gets_the_id_of_its_first_job() {
         let site = site().await;
-        let [series, added, new] = [(); 3].map(|()| JobId::generate());
-        let (input, definition) = (Content::inline("{}"), Some(Content::inline(DEFINITION)));
-        let submission = Submission { job: added, spec: job_spec(), priority: 10, input, definition };
-        site.propose(Action::Submit(Box::new(submission))).await.unwrap();
+        let [batch, of_earlier_release, added_as_row, new] = [(); 4].map(|()| JobId::generate());
+        for job in [of_earlier_release, JobId::of_line(batch, 2)] {
+            let definition = Some(Content::inline(DEFINITION));
+            let submission =
+                Submission { job, spec: job_spec(), priority: 10, input: Content::inline("{}"), definition };
+            site.propose(Action::Submit(Box::new(submission))).await.unwrap();
+        }
 
-        let ids_in = |series_id: &[u8]| {
-            let item = |job: JobId, line| v1::JobItem { job_id: job.as_bytes().to_vec(), line, ..Default::default() };
-            let items = vec![item(added, 1), item(new, 2)];
-            let mut request = v1::AddJobsRequest { items, series_id: series_id.to_vec(), ..Default::default() };
+        let ids_in = |mut request: v1::AddJobsRequest| {
+            let item =
+                |(job, line): (JobId, u64)| v1::JobItem { job_id: job.as_bytes().to_vec(), line, ..Default::default() };
+            request.items = [of_earlier_release, added_as_row, new].into_iter().zip(1..).map(item).collect();
             line_up(&site.reader().unwrap(), &mut request).unwrap();
             request.items.iter().map(|item| JobId::from_slice(&item.job_id).unwrap()).collect::<Vec<_>>()
         };
-        assert_eq!(ids_in(series.as_bytes()), [added, JobId::of_line(series, 2)]);
-        assert_eq!(ids_in(&[]), [added, new]);
+        let file = Some(v1::AddedFile { batch_id: batch.as_bytes().to_vec(), ..Default::default() });
+        let rows = ids_in(v1::AddJobsRequest { file, ..Default::default() });
+        assert_eq!(rows, [of_earlier_release, JobId::of_line(batch, 2), JobId::of_line(batch, 3)]);
+
+        let items = ids_in(v1::AddJobsRequest { earlier_batch_id: batch.as_bytes().to_vec(), ..Default::default() });
+        assert_eq!(items, [of_earlier_release, JobId::of_line(batch, 2), new]);
     }
 
     #[test]

@@ -4,10 +4,12 @@ use std::time::Duration;
 
 use fleet_core::{Clock, Error, ErrorKind, JobId, site_clock};
 use fleet_gateway::ActingClient;
+use fleet_model::jobs::chains;
 use fleet_model::queues::record::{DEFAULT_QUEUE, QueueRules};
 use fleet_node::JobRequest;
 use fleet_protocol::pb::v1;
 use fleet_protocol::terms::has_terms;
+use fleet_site_access::read_failed;
 
 use crate::Submissions;
 use crate::enqueuing::{accept, compared, queue};
@@ -79,8 +81,12 @@ impl Submissions {
         let input = job.input.clone();
         let (job, existing) = accept(&self.node, &self.site, job, terms, None).await?;
 
-        if existing && compared(&self.site, job, input.as_slice()).await?.differs {
-            return Err(reference_of_other_input(job));
+        if existing {
+            // A job that has continued as new has passed its reference on, and its successor has an input of its own.
+            let first = chains::known_as(&self.site.reader()?, job).map_err(read_failed)?;
+            if compared(&self.site, first, input.as_slice()).await?.differs {
+                return Err(reference_of_other_input(job));
+            }
         }
         // The caller of the earlier job has received them.
         warnings.retain(|_| !existing);

@@ -483,9 +483,7 @@ impl Effects {
     /// Ends all tool servers and detached processes, waits until they have exited, and closes all subscriptions.
     pub async fn end_all(&self) {
         self.inner.messages.end(None);
-        self.inner.code.end_all().await;
-        self.inner.tools.end(None).await;
-        self.inner.processes.end_detached(None).await;
+        tokio::join!(self.inner.code.end_all(), self.inner.tools.end(None), self.inner.processes.end_detached(None));
     }
 }
 

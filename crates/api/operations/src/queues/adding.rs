@@ -110,6 +110,10 @@ fn run_id(site: Option<&str>, queue: &str, key: &str) -> JobId {
     JobId::from_idempotency_key(&SiteName::default(), &format!("{}/{queue}", site.unwrap_or_default()), key)
 }
 
+fn batch_id_of(run: JobId) -> Vec<u8> {
+    JobId::of_child(run, "batch").as_bytes().to_vec()
+}
+
 impl Item {
     /// The item for a node, or the reason why it is refused.
     fn message(mut self, run: JobId, line: u64) -> Result<v1::JobItem, String> {
@@ -157,7 +161,6 @@ pub(super) async fn add(calls: Calls, request: Items) -> Result<AddedJobs, Error
         ..Default::default()
     };
     let mut corrections = new.clone();
-    new.series_id = run.as_bytes().to_vec();
 
     let mut results = Vec::new();
     let mut lines = HashSet::new();
@@ -178,6 +181,8 @@ pub(super) async fn add(calls: Calls, request: Items) -> Result<AddedJobs, Error
     }
     if let Some(file) = batch {
         describe_file(&mut new, run, file, bad_rows);
+    } else {
+        new.earlier_batch_id = batch_id_of(run);
     }
 
     if replace_failed && let Some(item) = new.items.iter().find(|item| item.reference.is_empty()) {
@@ -215,7 +220,7 @@ fn describe_file(request: &mut v1::AddJobsRequest, run: JobId, file: AddedFile, 
     };
     request.file = Some(v1::AddedFile {
         sample: file.sample,
-        batch_id: JobId::of_child(run, "batch").as_bytes().to_vec(),
+        batch_id: batch_id_of(run),
         name: file.file,
         total: file.total.unwrap_or((request.items.len() + request.bad_rows.len()) as u64),
         columns: file.columns.into_iter().take_while(has_room).collect(),

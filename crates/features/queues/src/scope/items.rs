@@ -1,6 +1,6 @@
 //! The checks of scopes for the items of queues: adding them, reading their batches, and claiming them.
 
-use fleet_core::{Error, JobId};
+use fleet_core::Error;
 use fleet_gateway::scope::{Answer, ScopedCall, edited, or_default, own_response};
 use fleet_model::queues::record::DEFAULT_QUEUE;
 use fleet_protocol::methods::Method;
@@ -25,10 +25,7 @@ pub(crate) async fn add_jobs(queues: &Queues, call: &ScopedCall, mut request: v1
     for item in &mut request.items {
         separate_id(call, &mut item.job_id);
     }
-    // A series has any id that the caller chooses, and must not give it the ids of another scope.
-    if let Some(series) = JobId::from_slice(&request.series_id) {
-        request.series_id = JobId::of_child(series, &call.scope.to_string()).as_bytes().to_vec();
-    }
+    separate_id(call, &mut request.earlier_batch_id);
     if let Some(file) = &mut request.file {
         separate_id(call, &mut file.batch_id);
     }
