@@ -153,7 +153,7 @@ fn replay(options: &Options, report: &Report) {
     let mut commands = running.apply(&journal[0]);
     while journal.len() < JOURNAL_EVENTS {
         let Some(Command::Start { path, .. }) = commands.pop() else { panic!("each event leads to the next call") };
-        let event = Event::effect_ended(path, START_MS, Outcome::of(json!({"answer": journal.len()})));
+        let event = Event::effect_ended(path, START_MS, Outcome::Ok(json!({"answer": journal.len()})));
         commands = running.apply(&event);
         journal.push(event);
     }

@@ -89,7 +89,7 @@ fn required_interpreter(definition: &str) -> u32 {
 pub(crate) fn outcome_of(start: &EffectStart, random: &mut Random) -> Outcome {
     match start.task.ends_with("/flaky") && random.chance(50) {
         true => Outcome::Err(ErrorObject::standard("communication", 503, "unavailable", "the server is busy")),
-        false => Outcome::of(result_of(&start.effect)),
+        false => Outcome::Ok(result_of(&start.effect)),
     }
 }
 
@@ -146,7 +146,7 @@ impl Interpreter {
                     path,
                     started_ms: 0,
                     at_ms: 0,
-                    outcome: Outcome::of(result_of(&effect)),
+                    outcome: Outcome::Ok(result_of(&effect)),
                     stdout_tail: String::new(),
                     stderr_tail: String::new(),
                     session: None,

@@ -113,10 +113,10 @@ fn versions_stand_in_the_workspace_only() {
 }
 
 #[test]
-fn only_the_crates_for_system_calls_may_be_unsafe() {
+fn only_the_crate_for_windows_may_be_unsafe() {
     let has_own_lints = |name: &&str| !read(&folder(name).join("Cargo.toml")).contains("[lints]\nworkspace = true");
     let exempt: Vec<&str> = EDGES.iter().map(|(name, _)| *name).filter(has_own_lints).collect();
-    assert_eq!(exempt, ["fork", "windows", "features"]);
+    assert_eq!(exempt, ["windows", "features"]);
     assert!(read(&folder("features").join("src/lib.rs")).contains("#![forbid(unsafe_code)]"));
     assert!(read(&root().join("Cargo.toml")).contains("unsafe_code = \"forbid\""));
 }

@@ -183,7 +183,7 @@ fn systems_differ_in_one_module_per_crate() {
     let mut problems = Vec::new();
     for path in production_files() {
         if path.components().any(|part| part.as_os_str() == "platform" || part.as_os_str() == "platform.rs")
-            || ["crates/base/fork", "crates/base/windows"].iter().any(|folder| path.starts_with(root().join(folder)))
+            || path.starts_with(root().join("crates/base/windows"))
         {
             continue;
         }

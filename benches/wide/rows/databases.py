@@ -9,7 +9,7 @@ from ..bench import Bench
 from ..comparison import Comparison, Row
 from ..orders import SMALL_ORDER_COUNT
 from ..processes import command
-from ..workflows import call
+from ..workflows import call, expression
 from .interfaces import job_and_run, judged_by_file, reader_interfaces
 
 TOTALS = """
@@ -42,8 +42,9 @@ def insert(bench: Bench, cleanup: ExitStack, scale: int) -> Comparison:
     url = f"sqlite:{path}"
     tasks = [
         call("sql.execute", {"url": url, "sql": orders.create_statement}),
+        call("files.readCsv", {"path": str(orders.csv_file)}),
         call("sql.execute", {
-            "url": url, "sql": orders.insert_statement, "path": str(orders.csv_file), "columns": list(orders.columns),
+            "url": url, "sql": orders.insert_statement, "parameterSets": expression("[.rows[] | [.[]]]"),
         }),
     ]
     comparison = Comparison(orders.label, "sqlite3", peer, job_and_run(bench, cleanup, tasks))

@@ -124,7 +124,7 @@ impl BuiltInFunctions {
         metrics::counter!("fleet_function_calls_total", "outcome" => outcome).increment(1);
 
         let wording = function.map_or(usual_wording as Wording, |function| function.wording);
-        result.map_or_else(|error| Outcome::Err(for_workflow(wording, &name, &error)), Outcome::of)
+        result.map_or_else(|error| Outcome::Err(for_workflow(wording, &name, &error)), Outcome::Ok)
     }
 }
 

@@ -1,6 +1,5 @@
 //! The events in a job's journal. They are sufficient to replay the job.
 
-pub use fleet_json::Json;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -391,16 +390,9 @@ pub struct JobFile {
 #[serde(rename_all = "camelCase")]
 pub enum Outcome {
     /// The result.
-    Ok(Json),
+    Ok(Value),
     /// The error. The interpreter adds the instance.
     Err(ErrorObject),
-}
-
-impl Outcome {
-    /// The outcome with this `result`.
-    pub fn of(result: impl Into<Json>) -> Self {
-        Self::Ok(result.into())
-    }
 }
 
 #[cfg(test)]

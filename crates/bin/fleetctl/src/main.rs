@@ -2,10 +2,6 @@
 
 use std::process::ExitCode;
 
-/// Tables consist of many small values. The allocator of glibc used a fifth of the processor time for them.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
 fn main() -> ExitCode {
     if let Some(code) = fleet_effects::guard::main(std::env::args_os()) {
         return code;

@@ -58,7 +58,7 @@ mod tests {
 
     #[test]
     fn large_record_is_an_outline_parts_or_an_error() {
-        let ended = |text: &str| Event::effect_ended(EffectPath("/do/0/a".to_owned()), 5, Outcome::of(json!(text)));
+        let ended = |text: &str| Event::effect_ended(EffectPath("/do/0/a".to_owned()), 5, Outcome::Ok(json!(text)));
         let event = serde_json::to_vec(&ended(&"x".repeat(4_000_000))).unwrap();
         let shown: Event = serde_json::from_slice(&outline(event.clone()).unwrap()).unwrap();
         assert_eq!(shown, ended("(4000009 bytes; `fleetctl job journal` shows them)"));

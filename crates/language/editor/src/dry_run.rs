@@ -204,7 +204,7 @@ impl<'a> World<'a> {
         };
         answered.extend(found.map(|_| request.clone()));
 
-        let result = found.cloned().or(is_plain.then_some(Outcome::of(Value::Null)));
+        let result = found.cloned().or(is_plain.then_some(Outcome::Ok(Value::Null)));
         self.unanswered.extend(result.is_none().then(|| task.to_owned()));
         result
     }
@@ -240,10 +240,10 @@ impl<'a> World<'a> {
             Effect::Secret(sealed) => return self.respond(path, task, sealed.effect),
             Effect::Emit(cloud_event) => return Some(Event::EventEmitted { path, at_ms, cloud_event }),
             Effect::Resource(request) => match request.part.of(b"{}", "a dry run", INTERPRETER_VERSION) {
-                Ok((part, _)) => Outcome::of(part),
+                Ok((part, _)) => Outcome::Ok(part),
                 Err(error) => Outcome::Err(error),
             },
-            Effect::Log(_) => Outcome::of(Value::Null),
+            Effect::Log(_) => Outcome::Ok(Value::Null),
             Effect::Code(_) => {
                 let detail = "a dry run cannot run code; test it with the module `testing` of its package";
                 Outcome::Err(ErrorObject::standard("configuration", 400, "No dry run for code", detail))

@@ -45,7 +45,7 @@ mod waits;
 pub mod event {
     pub use fleet_journal::cleanup::{CHILD_CANCELLED, LIMIT_PATH};
     pub use fleet_journal::error::{ERROR_TEXT_BYTES_MAX, ErrorObject, ErrorResponse, Exception};
-    pub use fleet_journal::event::{Event, JobFile, Json, Outcome, ProcessWarning, ToolSession};
+    pub use fleet_journal::event::{Event, JobFile, Outcome, ProcessWarning, ToolSession};
     pub use fleet_journal::notice::{BEFORE_REQUESTS, Notice};
 
     pub use super::tool_warnings::warnings_of;
@@ -137,8 +137,7 @@ impl Machine {
     pub fn start(workflow: Arc<CompiledWorkflow>, context: JobContext, input: &serde_json::Value) -> Self {
         let root = Sequence { block: workflow.root, path: "/do".to_owned(), visits: Vec::new() };
         let mut reports = vec![report::Report::default(); workflow.tasks.len()];
-        let raw_input = Val::from(input);
-        let has_rounded = crate::expr::may_be_rounded(&raw_input);
+        let has_rounded = crate::expr::may_be_rounded(input);
         if let Some(first) = workflow.order.first()
             && has_rounded
         {
@@ -152,7 +151,7 @@ impl Machine {
         }
 
         let folder = fleet_journal::folder::FolderState::of_trigger(&context.job_id, input).map(Box::new);
-        let state = State { raw_input, root, has_rounded, reports, folder, ..State::default() };
+        let state = State { raw_input: Val::from(input), root, has_rounded, reports, folder, ..State::default() };
         Self {
             workflow,
             context,

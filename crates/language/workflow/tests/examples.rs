@@ -69,7 +69,7 @@ fn run(name: &str, input: &Value, answer: fn(&Effect) -> Value) -> Value {
         let mut outstanding = machine.outstanding();
         outstanding.sort_by_key(|command| matches!(command, Command::SetTimer { .. }));
         let event = match outstanding.into_iter().next() {
-            Some(Command::Start { path, effect, .. }) => Event::effect_ended(path, at_ms, Outcome::of(answer(&effect))),
+            Some(Command::Start { path, effect, .. }) => Event::effect_ended(path, at_ms, Outcome::Ok(answer(&effect))),
             Some(Command::SetTimer { path, due_ms }) => {
                 at_ms = at_ms.max(due_ms);
                 Event::TimerFired { path, at_ms }

@@ -364,9 +364,9 @@ fn with_keys(effect: &Effect, path: &str) -> Outcome {
     match effect {
         Effect::Resource(request) => {
             let part = request.part.of(KEYS.as_bytes(), request.uri.public(), INTERPRETER_VERSION);
-            part.map_or_else(Outcome::Err, |(part, _)| Outcome::of(part))
+            part.map_or_else(Outcome::Err, |(part, _)| Outcome::Ok(part))
         }
-        Effect::Secret(_) => Outcome::of(json!({})),
+        Effect::Secret(_) => Outcome::Ok(json!({})),
         other => web(other, path),
     }
 }

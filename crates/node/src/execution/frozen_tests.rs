@@ -60,7 +60,7 @@ struct RecordedEffects {
 impl Effects for RecordedEffects {
     fn run(&self, _: WorkflowEffect, context: EffectContext) -> BoxFuture<'static, EffectReport> {
         self.noted.lock().unwrap().push(context.lease.is_live());
-        let done = EffectReport::of(EffectOutcome::of(serde_json::Value::Null));
+        let done = EffectReport::of(EffectOutcome::Ok(serde_json::Value::Null));
         let report = if self.interrupts { EffectReport::interrupted(Interruption::LeaseEnded) } else { done };
         Box::pin(async { report })
     }

@@ -26,7 +26,7 @@ struct ImmediateEffects;
 
 impl Effects for ImmediateEffects {
     fn run(&self, _: WorkflowEffect, _: EffectContext) -> BoxFuture<'static, EffectReport> {
-        Box::pin(async { EffectReport::of(EffectOutcome::of(serde_json::Value::Null)) })
+        Box::pin(async { EffectReport::of(EffectOutcome::Ok(serde_json::Value::Null)) })
     }
 
     fn end_job(&self, _: JobId) -> BoxFuture<'static, ()> {
@@ -278,7 +278,7 @@ impl Effects for FailingEffects {
         self.0.lock().unwrap().push(run);
         let response = Some(Box::new(ErrorResponse::default()));
         let error = ErrorObject { response, ..ErrorObject::standard("communication", 429, "busy", "it is busy") };
-        let outcome = if fails { EffectOutcome::Err(error) } else { EffectOutcome::of(serde_json::Value::Null) };
+        let outcome = if fails { EffectOutcome::Err(error) } else { EffectOutcome::Ok(serde_json::Value::Null) };
         Box::pin(async { EffectReport::of(outcome) })
     }
 
@@ -391,7 +391,7 @@ struct OneCommand;
 
 impl Effects for OneCommand {
     fn run(&self, _: WorkflowEffect, _: EffectContext) -> BoxFuture<'static, EffectReport> {
-        Box::pin(async { EffectReport::of(EffectOutcome::of(serde_json::json!("working directory"))) })
+        Box::pin(async { EffectReport::of(EffectOutcome::Ok("working directory".into())) })
     }
 
     fn folder(&self, _: JobId, _: &str, _: Option<FolderState>) -> Option<Arc<dyn JobFolder>> {
@@ -405,7 +405,7 @@ impl Effects for OneCommand {
 
 impl JobFolder for OneCommand {
     fn run(&self, _: WorkflowEffect, _: EffectContext, _: JournalStanding) -> BoxFuture<'static, EffectReport> {
-        Box::pin(async { EffectReport::of(EffectOutcome::of(serde_json::json!("folder"))) })
+        Box::pin(async { EffectReport::of(EffectOutcome::Ok("folder".into())) })
     }
 
     fn close(&self, _: Leaving) -> BoxFuture<'static, ()> {
@@ -422,7 +422,7 @@ impl Interpreter for OneCommand {
 impl JobMachine for OneCommand {
     fn apply(&mut self, event: &Event) -> Vec<Command> {
         if let Event::EffectEnded { outcome: EffectOutcome::Ok(output), .. } = event {
-            return vec![Command::Complete { output: output.clone().into_value() }];
+            return vec![Command::Complete { output: output.clone() }];
         }
         let effect = WorkflowEffect::Process(ProcessRequest {
             program: Program::Shell { command: "pwd".to_owned(), is_strict: false },

@@ -43,7 +43,7 @@ pub(in super::super) fn start(text: &str, on_lost: OnLost) -> Command {
 }
 
 fn ended(text: &str) -> Event {
-    Event::effect_ended(path(text), NOW.0, Outcome::of(serde_json::Value::Null))
+    Event::effect_ended(path(text), NOW.0, Outcome::Ok(serde_json::Value::Null))
 }
 
 impl ExecutionState {
@@ -111,7 +111,7 @@ fn large_results_are_split_into_batches() {
     split(state.next(NOW).unwrap());
     split(state.next(LATER).unwrap());
     for name in names {
-        let outcome = Outcome::of(serde_json::Value::String("x".repeat(28 * 1024)));
+        let outcome = Outcome::Ok(serde_json::Value::String("x".repeat(28 * 1024)));
         state.append_event(&Event::effect_ended(path(name), NOW.0, outcome)).unwrap();
     }
     state.add_commands(vec![Command::Complete { output: serde_json::Value::Null }]).unwrap();

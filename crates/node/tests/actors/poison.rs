@@ -26,7 +26,7 @@ async fn uncommittable_records_fail_only_their_job() {
     let (poisoned, healthy) = (fleet.submit(1, "call call").await, fleet.submit(1, "call call").await);
     let (one, other) = (fleet.effects.next().await, fleet.effects.next().await);
     // Whichever job it belongs to.
-    one.end.send(Outcome::of(json!("poison"))).unwrap();
+    one.end.send(Outcome::Ok(json!("poison"))).unwrap();
     let failed = async {
         loop {
             for (job, rest) in [(poisoned, healthy), (healthy, poisoned)] {

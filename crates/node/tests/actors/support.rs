@@ -674,7 +674,7 @@ impl Fleet {
 }
 
 pub(crate) fn done() -> EffectOutcome {
-    EffectOutcome::of(serde_json::json!({}))
+    EffectOutcome::Ok(serde_json::json!({}))
 }
 
 /// A definition and a job that runs it.

@@ -1,7 +1,6 @@
 //! The server `sql`: queries and transactions in SQLite, PostgreSQL and MySQL or MariaDB.
 
 mod driver;
-mod file;
 mod mysql;
 mod postgres;
 mod postgres_value;
@@ -15,7 +14,6 @@ mod value;
 use std::path::PathBuf;
 
 use driver::Statement;
-use fleet_tool_server::files::table::{Column, DateOrder, Decimal, DoubtfulRows, Options};
 use fleet_tool_server::{Call, Failure, Server, Toolset};
 use fleet_tool_support::deadline::Deadline;
 use fleet_tool_support::endpoint;
@@ -81,27 +79,6 @@ struct Execute {
     parameters: Option<Vec<Value>>,
     /// Lists of values. The statement runs once for each list, and all runs take effect or none.
     parameter_sets: Option<Vec<Vec<Value>>>,
-    /// A CSV file. The statement runs once for each of its records, and all runs take effect or none.
-    path: Option<PathBuf>,
-    /// The column of that file for each parameter, in order. Each is a name, or an object with `name` and the `type`
-    /// text, number or date.
-    #[serde(default)]
-    columns: Vec<Column>,
-    /// Whether a row of the file names the columns. Otherwise `columns` names them in order. Default: true.
-    header: Option<bool>,
-    /// The line of the header, or of the first record if there is no header. Default: detected.
-    first_row: Option<usize>,
-    /// The decimal mark in columns of the type number. Default: the one that the column shows.
-    decimal: Option<Decimal>,
-    /// The order of day and month in columns of the type date. Default: the one that the column shows.
-    date_order: Option<DateOrder>,
-    /// What to do with a row that may be no record, such as a total with another sum. Default: fail.
-    #[serde(default)]
-    doubtful_rows: DoubtfulRows,
-    /// The character between values. Default: detected.
-    separator: Option<String>,
-    /// The encoding, such as windows-1252. Default: that of a byte order mark, or utf-8.
-    encoding: Option<String>,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -137,48 +114,15 @@ fn execute(
     Joined(connection, arguments): Connected<Execute>,
     _: &Call,
 ) -> Result<Value, Failure> {
-    let Execute { sql, parameters, parameter_sets, path, .. } = &arguments;
-    if [parameters.is_some(), parameter_sets.is_some(), path.is_some()].into_iter().filter(|is_given| *is_given).count()
-        > 1
-    {
-        return Err(Failure::invalid("give only one of `parameters`, `parameterSets` and `path`"));
-    }
-    if path.is_none() && !arguments.columns.is_empty() {
-        return Err(Failure::invalid("`columns` names the columns of a file; give its `path` too"));
-    }
-
-    let deadline = Deadline::new(connection.timeout_seconds)?;
-    let file = path.as_deref().map(|path| file::read(path, arguments.file_options())).transpose()?;
-    let no_parameters = Vec::new();
-    let sets = match (&file, parameter_sets) {
-        (Some(file), _) => &file.sets[..],
+    let sets = match (&arguments.parameters, &arguments.parameter_sets) {
+        (Some(_), Some(_)) => return Err(Failure::invalid("give either `parameters` or `parameterSets`")),
+        (Some(parameters), None) => std::slice::from_ref(parameters),
         (None, Some(sets)) => sets,
-        (None, None) => std::slice::from_ref(parameters.as_ref().unwrap_or(&no_parameters)),
+        (None, None) => &[Vec::new()][..],
     };
-    let changes = session.run(connection.login(), &Statement::new(sql, sets)?, None, deadline)?;
-
-    let mut result = json!({"affected": changes.affected, "lastInsertId": changes.last_insert_id});
-    if let Some(file) = file {
-        result["count"] = file.sets.len().into();
-        result["setAside"] = file.set_aside;
-    }
-    Ok(result)
-}
-
-impl Execute {
-    fn file_options(&self) -> Options {
-        Options {
-            header: self.header,
-            first_row: self.first_row,
-            separator: self.separator.clone(),
-            encoding: self.encoding.clone(),
-            columns: self.columns.iter().cloned().map(Into::into).collect(),
-            decimal: self.decimal.map(Into::into),
-            date_order: self.date_order.map(Into::into),
-            doubtful: self.doubtful_rows.into(),
-            ..Options::default()
-        }
-    }
+    let statement = Statement::new(&arguments.sql, sets)?;
+    let changes = session.run(connection.login(), &statement, None, Deadline::new(connection.timeout_seconds)?)?;
+    Ok(json!({"affected": changes.affected, "lastInsertId": changes.last_insert_id}))
 }
 
 fn begin(session: &mut Session, connection: Connection, _: &Call) -> Result<Value, Failure> {

@@ -43,9 +43,6 @@ impl Rows {
     }
 
     pub(super) fn finish(self) -> Value {
-        let mut result = json!({"columns": self.columns, "rows": [], "count": self.kept.len(), "total": self.total});
-        // The macro would copy them.
-        result["rows"] = self.kept.into();
-        result
+        json!({"columns": self.columns, "rows": self.kept, "count": self.kept.len(), "total": self.total})
     }
 }

@@ -12,7 +12,7 @@ mod write;
 mod xpath;
 
 use fleet_tool_server::files::{CONTENT_BYTES_MAX, stateless};
-use fleet_tool_server::{Failure, Json, Server, Toolset};
+use fleet_tool_server::{Failure, Server, Toolset};
 use serde_json::Value;
 
 /// Most levels of elements in JSON. Each takes a list and an object, and readers of JSON stop at 128 levels.
@@ -47,7 +47,6 @@ fn check_size(bytes: usize, advice: &str) -> Result<(), String> {
     }
 }
 
-fn bounded(result: Value, advice: &str) -> Result<Json, Failure> {
-    let text = Json::write(&result).map_err(|error| Failure::invalid(format!("cannot write the result: {error}")))?;
-    check_size(text.text().map_or(0, str::len), advice).map(|()| text).map_err(Failure::invalid)
+fn bounded(result: Value, advice: &str) -> Result<Value, Failure> {
+    check_size(result.to_string().len(), advice).map(|()| result).map_err(Failure::invalid)
 }

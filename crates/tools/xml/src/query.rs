@@ -1,6 +1,6 @@
 //! The tool `query`: the results of an XPath as values, or as rows with a further XPath for each field.
 
-use fleet_tool_server::{Failure, Json};
+use fleet_tool_server::Failure;
 use fleet_tool_support::joined::Joined;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -50,7 +50,7 @@ struct Converter {
     bytes: usize,
 }
 
-pub(super) fn query(Joined(source, query): Joined<Source, Query>) -> Result<Json, Failure> {
+pub(super) fn query(Joined(source, query): Joined<Source, Query>) -> Result<Value, Failure> {
     bounded(source.open("query", move |input| query.run(input))?, ADVICE)
 }
 
@@ -83,9 +83,7 @@ impl Query {
             }
             rows.push(row);
         }
-        // The macro `json` would copy the rows.
-        let count = rows.len();
-        Ok(Value::from_iter([("rows", Value::from(rows)), ("count", count.into())]))
+        Ok(json!({"rows": rows, "count": rows.len()}))
     }
 
     fn check_count(&self, count: usize) -> Result<(), String> {

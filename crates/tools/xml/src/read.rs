@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use fleet_tool_server::{Failure, Json};
+use fleet_tool_server::Failure;
 use fleet_tool_support::joined::Joined;
 use roxmltree::Node;
 use schemars::JsonSchema;
@@ -33,7 +33,7 @@ struct Reader<'a> {
     listed: BTreeSet<String>,
 }
 
-pub(super) fn read(Joined(source, shape): Joined<Source, Shape>) -> Result<Json, Failure> {
+pub(super) fn read(Joined(source, shape): Joined<Source, Shape>) -> Result<Value, Failure> {
     let result = source.open("read", move |input| {
         let (prefixes, root) = (&input.prefixes, input.document.root_element());
         let mut reader = Reader { shape: &shape, prefixes, singles: BTreeSet::new(), listed: BTreeSet::new() };

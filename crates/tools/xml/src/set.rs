@@ -3,8 +3,8 @@
 use std::ops::Range;
 use std::path::PathBuf;
 
+use fleet_tool_server::Failure;
 use fleet_tool_server::files::disk;
-use fleet_tool_server::{Failure, Json};
 use fleet_tool_support::joined::Joined;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -32,7 +32,7 @@ pub(super) struct Set {
 /// A piece of the document and its new markup.
 type Edit = (Range<usize>, String);
 
-pub(super) fn set(Joined(source, mut set): Joined<Source, Set>) -> Result<Json, Failure> {
+pub(super) fn set(Joined(source, mut set): Joined<Source, Set>) -> Result<Value, Failure> {
     let to = set.to.take();
     let (text, count, label) = source.open("change", move |input| {
         let edits = set.edits(input)?;
@@ -41,7 +41,7 @@ pub(super) fn set(Joined(source, mut set): Joined<Source, Set>) -> Result<Json, 
     let Some(to) = to else { return bounded(json!({"content": text, "count": count}), "write it to a file with `to`") };
     let bytes = encoding::encode(&text, &label).map_err(|reason| disk::refuse("write", &to, reason))?;
     disk::write(&to, &bytes)?;
-    Ok(json!({"path": to, "size": bytes.len(), "count": count}).into())
+    Ok(json!({"path": to, "size": bytes.len(), "count": count}))
 }
 
 impl Set {

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
+use fleet_tool_server::Failure;
 use fleet_tool_server::files::disk;
-use fleet_tool_server::{Failure, Json};
 use fleet_tool_support::isolate::{DOCUMENT_TIME_MAX, isolate};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -37,14 +37,14 @@ struct Writer<'a> {
     open: Vec<&'a str>,
 }
 
-pub(super) fn write(Write { value, path, indent }: Write) -> Result<Json, Failure> {
+pub(super) fn write(Write { value, path, indent }: Write) -> Result<Value, Failure> {
     let markup = isolate("write XML", DOCUMENT_TIME_MAX, move || {
         document(&value, indent != Some(false))
             .map_err(|reason| Failure::invalid(format!("cannot write XML: {reason}")))
     })?;
     let Some(path) = path else { return bounded(json!({"content": markup}), "write it to a file with `path`") };
     disk::write(&path, markup.as_bytes())?;
-    Ok(json!({"path": path, "size": markup.len()}).into())
+    Ok(json!({"path": path, "size": markup.len()}))
 }
 
 fn document(value: &Map<String, Value>, indents: bool) -> Result<String, String> {

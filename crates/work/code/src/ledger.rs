@@ -149,15 +149,15 @@ impl Ledger {
         let fresh: Vec<_> = std::mem::take(&mut self.fresh).into_values().collect();
         match end {
             Some(End(Ok(output))) => match unread {
-                Some(unread) => Outcome::of(json!(Turn::Successor { input: output, unread })),
-                None => Outcome::of(json!(Turn::Output { output })),
+                Some(unread) => Outcome::Ok(json!(Turn::Successor { input: output, unread })),
+                None => Outcome::Ok(json!(Turn::Output { output })),
             },
             Some(End(Err(error))) => Outcome::Err(failure(past, error)),
             None => {
                 let names = left.keys().chain(past.left.keys()).filter(|name| left.get(*name) != past.left.get(*name));
                 let left: BTreeMap<_, _> = names.map(|name| (name.clone(), left.get(name).copied())).collect();
                 let has_news = !fresh.is_empty() || !left.is_empty();
-                Outcome::of(json!(has_news.then_some(Turn::Requests { requests: fresh, left })))
+                Outcome::Ok(json!(has_news.then_some(Turn::Requests { requests: fresh, left })))
             }
         }
     }

@@ -30,7 +30,7 @@ const VERSION_ERRORS: [i64; 2] = [-32601, -32009];
 /// Runs `request` for the effect with this `key`. `mask` finds its secrets in the response.
 pub(crate) async fn call(http: &HttpClient, key: &str, request: &A2aRequest, mask: &Mask) -> Outcome {
     let called = try_call(http, key, request, mask).await.and_then(|result| check_task(request, result));
-    called.map_or_else(|error| Outcome::Err(rpc::as_runtime(error)), Outcome::of)
+    called.map_or_else(|error| Outcome::Err(rpc::as_runtime(error)), Outcome::Ok)
 }
 
 /// Refuses the `result` of a message whose task has ended without success. A question about a task may have such a result.

@@ -386,7 +386,7 @@ impl Effects {
             Effect::Emit(event) => EffectReport::of(match event.reservation() {
                 Some(detail) => Outcome::Err(ErrorObject::standard("authorization", 403, "event not allowed", detail)),
                 // Nothing is sent from here: the record of the result publishes the event.
-                None => Outcome::of(event.to_json()),
+                None => Outcome::Ok(event.to_json()),
             }),
             Effect::Secret(_) => {
                 let detail = "the effect contains another effect with secrets";

@@ -87,7 +87,7 @@ pub(crate) async fn read_upload(
         && let Some(server) = functions.server().await
     {
         return match server(job, String::new(), READ_FUNCTION.to_owned(), upload.to_string().into()).await {
-            Outcome::Ok(content) => Ok(content.into_value()),
+            Outcome::Ok(content) => Ok(content),
             Outcome::Err(error) => Err(error),
         };
     }

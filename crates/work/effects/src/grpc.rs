@@ -61,7 +61,7 @@ impl GrpcClient {
 
     /// Runs `request` for the effect with this `key`. `mask` finds its secrets in the response.
     pub(crate) async fn call(&self, key: &str, request: &GrpcRequest, mask: &Mask) -> Outcome {
-        self.try_call(key, request, mask).await.map_or_else(Outcome::Err, Outcome::of)
+        self.try_call(key, request, mask).await.map_or_else(Outcome::Err, Outcome::Ok)
     }
 
     async fn try_call(&self, key: &str, request: &GrpcRequest, mask: &Mask) -> Result<Value, ErrorObject> {
@@ -111,10 +111,10 @@ impl GrpcClient {
 impl Call {
     /// Sends the message. The result is one message, or an array if the method returns a stream.
     async fn send(&self, channel: Channel, credentials: &Credentials, mask: &Mask) -> Result<Value, ErrorObject> {
-        let mut outcome = self.exchange(channel, credentials).await.map_or_else(Outcome::Err, Outcome::of);
+        let mut outcome = self.exchange(channel, credentials).await.map_or_else(Outcome::Err, Outcome::Ok);
         credentials.mask.clone().reporting_to(mask).outcome(&mut outcome);
         match outcome {
-            Outcome::Ok(value) => Ok(value.into_value()),
+            Outcome::Ok(value) => Ok(value),
             Outcome::Err(error) => Err(error),
         }
     }

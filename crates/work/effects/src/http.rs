@@ -181,7 +181,7 @@ impl HttpClient {
         let result =
             response::shape(&public, &response, request.output, request.redirect && request.files.is_empty(), mask)?;
 
-        let mut report = EffectReport::of(Outcome::of(result));
+        let mut report = EffectReport::of(Outcome::Ok(result));
         if !matches!(request.output, HttpOutput::Raw) {
             report.warnings.extend(response.warning());
         }

@@ -132,7 +132,7 @@ impl Messages {
 
     /// Does one step. `mask` removes its secrets from received messages.
     pub(crate) async fn run(&self, context: &EffectContext, request: &MessageRequest, mask: &Mask) -> Outcome {
-        self.step(context, request, mask).await.map_or_else(Outcome::Err, Outcome::of)
+        self.step(context, request, mask).await.map_or_else(Outcome::Err, Outcome::Ok)
     }
 
     async fn step(&self, context: &EffectContext, request: &MessageRequest, mask: &Mask) -> Result<Value, ErrorObject> {

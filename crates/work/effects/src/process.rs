@@ -164,7 +164,7 @@ impl Processes {
         let mask = Mask::default();
         let mut log = self.begin_log(context, &mask);
         log.add(Stream::Stdout, line.as_bytes());
-        log.finish(EffectReport::of(Outcome::of(Value::Null)), &mask)
+        log.finish(EffectReport::of(Outcome::Ok(Value::Null)), &mask)
     }
 
     /// An empty log for the effect of `context`.
@@ -298,7 +298,7 @@ impl Processes {
                         tracing::warn!(%error, "the guard of a detached process failed");
                     }
                 });
-                EffectReport::of(Outcome::of(Value::Null))
+                EffectReport::of(Outcome::Ok(Value::Null))
             }
             Ok((_, ChildEvent::Ended(ending))) => {
                 let returns = fleet_workflow::machine::effect::ProcessReturn::None;

@@ -57,7 +57,7 @@ impl Resources {
             check_needs(&needs, &uri, &allowed).map(|()| part)
         });
         let failed = |error: JoinError| ErrorObject::standard("runtime", 500, "file not read", error.to_string());
-        part.await.map_err(failed).flatten().map_or_else(Outcome::Err, Outcome::of)
+        part.await.map_err(failed).flatten().map_or_else(Outcome::Err, Outcome::Ok)
     }
 
     /// Whether files of this machine may be read.

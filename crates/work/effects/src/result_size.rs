@@ -4,7 +4,8 @@ use std::io;
 
 use fleet_core::limits::{EARLY_RESULT_BYTES_MAX, EFFECT_RESULT_BYTES_MAX, EFFECT_RESULT_VALUES_MAX};
 use fleet_semantics::Semantics;
-use fleet_workflow::machine::event::{ErrorObject, Json};
+use fleet_workflow::machine::event::ErrorObject;
+use serde_json::Value;
 
 /// Measures JSON text without parsing it.
 #[derive(Default)]
@@ -57,21 +58,14 @@ pub(crate) fn bytes_max(interpreter: u32) -> usize {
 /// Refuses `json` before it is parsed, if it has too many values.
 pub(crate) fn check_text(json: &str) -> Result<(), ErrorObject> {
     let mut meter = Meter::default();
-    if may_have_too_many_values(json) {
+    if json.len() > EFFECT_RESULT_VALUES_MAX {
         meter.add(json.as_bytes());
     }
     meter.check_values()
 }
 
 /// Refuses a `result` that is too large for a job with this `interpreter` version.
-pub(crate) fn check(result: &Json, interpreter: u32) -> Result<(), ErrorObject> {
-    // The journal may write a number longer, but at most four times, as for `1e15`.
-    let is_small = |text: &str| 4 * text.len() <= bytes_max(interpreter) && !may_have_too_many_values(text);
-    if result.text().is_some_and(is_small) { Ok(()) } else { check_value(result, interpreter) }
-}
-
-/// The same for any value.
-pub(crate) fn check_value(result: &impl serde::Serialize, interpreter: u32) -> Result<(), ErrorObject> {
+pub(crate) fn check(result: &Value, interpreter: u32) -> Result<(), ErrorObject> {
     let mut meter = Meter::default();
     serde_json::to_writer(&mut meter, result).map_err(|error| too_large(error.to_string()))?;
     let bytes_max = bytes_max(interpreter);
@@ -79,11 +73,6 @@ pub(crate) fn check_value(result: &impl serde::Serialize, interpreter: u32) -> R
         return Err(too_large(format!("the result has {} bytes as JSON; the limit is {bytes_max}", meter.bytes)));
     }
     meter.check_values()
-}
-
-/// Unlike a [`Meter`], this also counts the marks inside of strings, which lets it look at many bytes at once.
-fn may_have_too_many_values(json: &str) -> bool {
-    json.bytes().filter(|byte| matches!(byte, b',' | b'[' | b'{')).count() > EFFECT_RESULT_VALUES_MAX
 }
 
 fn too_large(detail: String) -> ErrorObject {
@@ -107,9 +96,7 @@ mod tests {
 
     #[test]
     fn jobs_of_early_versions_keep_their_limit() {
-        let value = json!("x".repeat(EARLY_RESULT_BYTES_MAX));
-        for result in [Json::write(&value).unwrap(), value.into()] {
-            assert!(check(&result, 8).is_err() && check(&result, 9).is_ok());
-        }
+        let result = json!("x".repeat(EARLY_RESULT_BYTES_MAX));
+        assert!(check(&result, 8).is_err() && check(&result, 9).is_ok());
     }
 }

@@ -7,7 +7,6 @@
 
 mod connection;
 mod installed;
-mod message;
 mod result;
 mod session;
 
@@ -23,7 +22,6 @@ use parking_lot::Mutex;
 use self::connection::Connector;
 pub use self::installed::InstalledTools;
 pub(crate) use self::installed::ServerNeeds;
-pub(crate) use self::message::Received;
 use self::session::{Call, Session};
 use crate::effects::{Options, while_allowed};
 use crate::http::HttpClient;
@@ -63,8 +61,7 @@ impl Tools {
             Err(stop) => return stop.report(),
         };
         let context = EffectContext { deadline: Some(deadline), ..context };
-        let shared = Arc::new(request.clone());
-        let call = || Call { context: context.clone(), request: Arc::clone(&shared), mask: mask.clone() };
+        let call = || Call { context: context.clone(), request: request.clone(), mask: mask.clone() };
         let mut why = "the job was paused, retried or moved to another robot after the last call".to_owned();
         if let Some(open) = session.as_mut().filter(|open| request.session.as_ref().is_none_or(|id| *id == open.id)) {
             match open.call(call()).await {

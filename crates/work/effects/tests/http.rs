@@ -61,7 +61,7 @@ async fn run(request: HttpRequest) -> EffectReport {
 
 async fn ok(request: HttpRequest) -> Value {
     match run(request).await.outcome {
-        Ok(Outcome::Ok(value)) => value.into_value(),
+        Ok(Outcome::Ok(value)) => value,
         other => panic!("{other:?}"),
     }
 }
@@ -291,7 +291,7 @@ async fn connections_are_reused() {
     let effects = effects(options(&["127.0.0.1"]));
     for _ in 0..5 {
         let report = effects.run(context().1, &Effect::Http(request("GET", server.uri("/json")))).await;
-        assert_eq!(report.outcome, Ok(Outcome::of(json!({"a": [1, 2]}))));
+        assert_eq!(report.outcome, Ok(Outcome::Ok(json!({"a": [1, 2]}))));
     }
     assert_eq!(server.connections(), 1);
 }
@@ -305,7 +305,7 @@ async fn connection_that_a_server_may_be_closing_is_not_reused() {
     for pause_s in [0, 2] {
         tokio::time::sleep(Duration::from_secs(pause_s)).await;
         let report = effects.run(context().1, &Effect::Http(request("GET", server.uri("/json")))).await;
-        assert_eq!(report.outcome, Ok(Outcome::of(json!({"a": [1, 2]}))));
+        assert_eq!(report.outcome, Ok(Outcome::Ok(json!({"a": [1, 2]}))));
     }
     assert_eq!(server.connections(), 2);
 }
@@ -344,7 +344,7 @@ async fn redirect_to_a_forbidden_host_is_not_followed() {
     let server = Server::start().await;
     let away = Effect::Http(HttpRequest { redirect: true, ..request("GET", server.uri("/away")) });
     let both = effects(options(&["127.0.0.1", "localhost"])).run(context().1, &away).await;
-    assert_eq!(both.outcome, Ok(Outcome::of(json!({"a": [1, 2]}))));
+    assert_eq!(both.outcome, Ok(Outcome::Ok(json!({"a": [1, 2]}))));
     let before = server.requests();
     let error = refusal(&["127.0.0.1"], &away).await;
     assert!(error.detail.expect("a detail").contains("may not call localhost"));

@@ -71,7 +71,7 @@ impl Channel {
         }));
         let report = tokio::time::timeout(BOUND, robot.run(context, &effect)).await.expect("it ends in time");
         match report.outcome {
-            Ok(Outcome::Ok(value)) => Ok(value.into_value()),
+            Ok(Outcome::Ok(value)) => Ok(value),
             Ok(Outcome::Err(error)) => Err(error),
             Err(interruption) => panic!("{interruption:?}"),
         }

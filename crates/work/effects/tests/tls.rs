@@ -59,7 +59,7 @@ fn trusting(authorities: &[PathBuf]) -> TlsFiles {
 async fn run(robot: &Effects, effect: &Effect) -> Result<Value, ErrorObject> {
     let context = EffectContext { interpreter: INTERPRETER_VERSION, ..fixture::context() };
     match robot.run(context, effect).await.outcome {
-        Ok(Outcome::Ok(value)) => Ok(value.into_value()),
+        Ok(Outcome::Ok(value)) => Ok(value),
         Ok(Outcome::Err(error)) => Err(error),
         Err(interruption) => panic!("{interruption:?}"),
     }

@@ -193,7 +193,7 @@ fn summary(report: &EffectReport) -> (&str, Vec<bool>) {
 
 #[tokio::test]
 async fn unstored_file_fails_a_task_but_hides_no_error() {
-    let (done, failed) = (Outcome::of(json!({})), Outcome::Err(ErrorObject::standard("original", 404, "a", "b")));
+    let (done, failed) = (Outcome::Ok(json!({})), Outcome::Err(ErrorObject::standard("original", 404, "a", "b")));
     for (outcome, job_count, voters, expected) in [
         (&done, 1, Voters::Store, ("ok", vec![true])),
         (&done, 0, Voters::Store, ("runtime", vec![])),
@@ -208,7 +208,7 @@ async fn unstored_file_fails_a_task_but_hides_no_error() {
 
 #[tokio::test]
 async fn replication_ends_with_cancel_lease_or_deadline() {
-    let keep = |context| keep(context, Outcome::of(json!({})), 1, Voters::Silent);
+    let keep = |context| keep(context, Outcome::Ok(json!({})), 1, Voters::Silent);
     let cancelled = EffectContext { cancelled: watch::channel(true).1, ..context() };
     assert_eq!(keep(cancelled).await.outcome, Err(Interruption::Cancelled));
     let lost = EffectContext { lease: Lease::until(BootInstant::default()).1, ..context() };

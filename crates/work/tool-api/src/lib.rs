@@ -13,7 +13,6 @@ mod surrogates;
 pub mod walls;
 
 pub use browser_defaults::BrowserDefaults;
-pub use fleet_json::Json;
 pub use media_type::media_type;
 pub use reply::{FILE_BYTES_MAX, Failure, FailureKind, File, Reply};
 pub use surrogates::without_lone_surrogates;

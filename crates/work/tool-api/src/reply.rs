@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-use fleet_json::Json;
 use serde_json::Value;
 
 /// Most bytes of all files in one result.
@@ -23,19 +22,13 @@ pub struct File {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reply {
     /// The output of the task: a JSON object.
-    pub value: Json,
+    pub value: Value,
     /// Files for the job.
     pub files: Vec<File>,
 }
 
 impl From<Value> for Reply {
     fn from(value: Value) -> Self {
-        Json::from(value).into()
-    }
-}
-
-impl From<Json> for Reply {
-    fn from(value: Json) -> Self {
         Self { value, files: Vec::new() }
     }
 }

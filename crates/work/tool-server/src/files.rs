@@ -6,7 +6,6 @@ mod appending;
 mod content;
 mod folders;
 mod pack;
-mod page;
 mod records;
 pub mod table;
 mod time_zone;
@@ -22,8 +21,6 @@ use serde_json::Value;
 
 pub use fleet_tool_api::{disk, media_type, reserved};
 pub use folders::matcher;
-pub use page::page;
-pub use records::read_table;
 
 use crate::{Call, Failure, Server, Toolset, stdio};
 

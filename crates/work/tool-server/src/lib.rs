@@ -11,7 +11,5 @@ pub mod protocol;
 pub mod stdio;
 mod toolset;
 
-pub use fleet_tool_api::{
-    BrowserDefaults, FILE_BYTES_MAX, Failure, FailureKind, File, Json, Reply, without_lone_surrogates,
-};
+pub use fleet_tool_api::{BrowserDefaults, FILE_BYTES_MAX, Failure, FailureKind, File, Reply, without_lone_surrogates};
 pub use toolset::{Call, Description, Server, State, Toolset};

@@ -1,54 +1,15 @@
 //! The server's side of the Model Context Protocol: one response for each request. It knows no transport.
 
-use std::fmt;
-
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use fleet_tool_api::protocol::OMITS_TEXT;
 pub use fleet_tool_api::protocol::{ERROR, FILE_URI, HAS_STATE, IDEMPOTENCY_KEY, REQUEST_BYTES_MAX, agreed_version};
 use serde_json::{Value, json};
 
-use crate::{Call, FILE_BYTES_MAX, Failure, File, Json, Reply, Server};
-
-/// A message of the server. It is made of parts, because a large result must not be copied.
-#[derive(Debug)]
-pub struct Response {
-    /// That of the request.
-    pub id: Value,
-    body: Body,
-}
-
-#[derive(Debug)]
-enum Body {
-    Result(Value),
-    /// The result of a tool that has succeeded.
-    Structured {
-        content: Value,
-        structured: Json,
-        meta: Value,
-    },
-    Error(Value),
-}
-
-/// Its JSON, in one line.
-impl fmt::Display for Response {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, r#"{{"jsonrpc":"2.0","id":{},"#, self.id)?;
-        match &self.body {
-            Body::Result(result) => write!(formatter, r#""result":{result}}}"#),
-            Body::Structured { content, structured, meta } => {
-                write!(
-                    formatter,
-                    r#""result":{{"content":{content},"structuredContent":{structured},"_meta":{meta}}}}}"#
-                )
-            }
-            Body::Error(error) => write!(formatter, r#""error":{error}}}"#),
-        }
-    }
-}
+use crate::{Call, FILE_BYTES_MAX, Failure, File, Reply, Server};
 
 /// The response of the server `name` to `message`; `None` for notifications and responses.
-pub fn respond(name: &str, server: &mut dyn Server, message: &[u8]) -> Option<Response> {
+pub fn respond(name: &str, server: &mut dyn Server, message: &[u8]) -> Option<Value> {
     let mut request = match serde_json::from_slice::<Value>(message) {
         Ok(request) if request.is_object() => request,
         Ok(_) => return Some(error(&Value::Null, -32600, "a message must be a JSON object")),
@@ -56,49 +17,48 @@ pub fn respond(name: &str, server: &mut dyn Server, message: &[u8]) -> Option<Re
     };
     let parameters = request["params"].take();
     let (id, method) = (request.get("id")?, request.get("method")?.as_str().unwrap_or_default());
-    let body = match method {
-        "initialize" => Body::Result(json!({
+    let result = match method {
+        "initialize" => json!({
             "protocolVersion": agreed_version(&parameters["protocolVersion"]),
             "capabilities": {"tools": {}},
             "serverInfo": {"name": format!("fleet-tools {name}"), "version": env!("CARGO_PKG_VERSION")},
-        })),
-        "ping" => Body::Result(json!({})),
+        }),
+        "ping" => json!({}),
         "tools/list" => {
-            let offered: Vec<_> = server.tools().into_iter().filter(|tool| tool.obstacle.is_none()).collect();
-            Body::Result(json!({"tools": offered}))
+            json!({"tools": server.tools().into_iter().filter(|tool| tool.obstacle.is_none()).collect::<Vec<_>>()})
         }
         "tools/call" => call(server, parameters),
         _ => return Some(error(id, -32601, &format!("there is no method `{method}`"))),
     };
-    Some(Response { id: id.clone(), body })
+    Some(Value::from_iter([("jsonrpc", "2.0".into()), ("id", id.clone()), ("result", result)]))
 }
 
 /// An error of JSON-RPC.
-pub fn error(id: &Value, code: i32, message: &str) -> Response {
-    Response { id: id.clone(), body: Body::Error(json!({"code": code, "message": message})) }
+pub fn error(id: &Value, code: i32, message: &str) -> Value {
+    json!({"jsonrpc": "2.0", "id": id, "error": {"code": code, "message": message}})
 }
 
-fn call(server: &mut dyn Server, mut parameters: Value) -> Body {
+fn call(server: &mut dyn Server, mut parameters: Value) -> Value {
     let arguments = parameters.get_mut("arguments").map(Value::take).unwrap_or_default();
     let call = Call { idempotency_key: parameters["_meta"][IDEMPOTENCY_KEY].as_str().map(str::to_owned) };
     let tool = parameters["name"].as_str().unwrap_or_default();
     let outcome = server.call(tool, arguments, &call).and_then(within_limit);
-
-    let has_state = server.has_state();
-    match outcome {
+    let mut result = match outcome {
         Ok(Reply { value, files }) => {
             // A client takes `null` for a missing `structuredContent`.
-            let is_null = value.text().map_or_else(|| value.is_null(), |text| text == "null");
-            let text = (parameters["_meta"][OMITS_TEXT] != true || is_null).then(|| value.to_string());
-            let meta = json!({HAS_STATE: has_state});
-            Body::Structured { content: content(text, &files).into(), structured: value, meta }
+            let needs_text = parameters["_meta"][OMITS_TEXT] != true || value.is_null();
+            let text = needs_text.then(|| value.to_string());
+            // Without the macro `json`, which would copy them.
+            Value::from_iter([("content", content(text, &files).into()), ("structuredContent", value)])
         }
         Err(Failure { kind, message, files }) => {
             let (kind, status) = kind.error();
-            let meta = json!({ERROR: {"type": kind, "status": status}, HAS_STATE: has_state});
-            Body::Result(json!({"content": content(Some(message), &files), "isError": true, "_meta": meta}))
+            let meta = json!({ERROR: {"type": kind, "status": status}});
+            json!({"content": content(Some(message), &files), "isError": true, "_meta": meta})
         }
-    }
+    };
+    result["_meta"][HAS_STATE] = server.has_state().into();
+    result
 }
 
 fn within_limit(reply: Reply) -> Result<Reply, Failure> {
@@ -140,7 +100,7 @@ mod tests {
         }
 
         fn call(&mut self, _: &str, arguments: Value, _: &Call) -> Result<Reply, Failure> {
-            Ok(arguments.into())
+            Ok(Reply { value: arguments, files: Vec::new() })
         }
 
         fn has_state(&self) -> bool {
@@ -158,7 +118,6 @@ mod tests {
         ] {
             let request = json!({"id": 1, "method": "tools/call", "params": {"arguments": value, "_meta": meta}});
             let response = respond("echo", &mut Echo, request.to_string().as_bytes()).unwrap();
-            let response: Value = response.to_string().parse().unwrap();
             assert_eq!([&response["result"]["content"], &response["result"]["structuredContent"]], [&content, &value]);
         }
     }

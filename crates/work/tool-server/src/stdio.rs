@@ -1,6 +1,6 @@
 //! Serves one session over two streams, with one message per line.
 
-use std::io::{self, BufRead, BufWriter, Read, Write};
+use std::io::{self, BufRead, Read, Write};
 
 use serde_json::Value;
 
@@ -11,8 +11,7 @@ use crate::protocol::{self, REQUEST_BYTES_MAX};
 ///
 /// # Errors
 /// If a stream fails.
-pub fn serve(name: &str, server: &mut dyn Server, mut input: impl BufRead, output: impl Write) -> io::Result<()> {
-    let mut output = BufWriter::new(output);
+pub fn serve(name: &str, server: &mut dyn Server, mut input: impl BufRead, mut output: impl Write) -> io::Result<()> {
     loop {
         let mut line = Vec::new();
         if (&mut input).take(REQUEST_BYTES_MAX as u64 + 1).read_until(b'\n', &mut line)? == 0 {
@@ -27,7 +26,7 @@ pub fn serve(name: &str, server: &mut dyn Server, mut input: impl BufRead, outpu
             protocol::respond(name, server, &line)
         };
         if let Some(response) = response {
-            writeln!(output, "{response}")?;
+            output.write_all(format!("{response}\n").as_bytes())?;
             output.flush()?;
         }
     }

@@ -375,7 +375,7 @@ do:
 
     /// The preview in `text`, after a job of [`FILE`] that has got this many results.
     fn preview(text: String, selected: &'static str, results: usize) -> Preview {
-        let ended = |path: &str, result| Event::effect_ended(EffectPath(path.to_owned()), 1, Outcome::of(result));
+        let ended = |path: &str, result| Event::effect_ended(EffectPath(path.to_owned()), 1, Outcome::Ok(result));
         let journal = [
             Event::started(0),
             ended("/do/0/fetch", json!({ "refunds": [1, 2] })),
@@ -414,7 +414,7 @@ do:
     fn retried_job_has_the_results_of_its_latest_attempt() {
         let ended = |outcome| Event::effect_ended(EffectPath("/do/0/fetch".to_owned()), 1, outcome);
         let failure = ended(Outcome::Err(ErrorObject::standard("communication", 503, "Busy", "try later")));
-        let success = ended(Outcome::of(json!("second")));
+        let success = ended(Outcome::Ok(json!("second")));
         for failed in [None, Some(1)] {
             let retried = Event::Retried { failed, at_ms: 1 };
             let all = [Event::started(0), failure.clone(), retried, Event::started(1), success.clone()];

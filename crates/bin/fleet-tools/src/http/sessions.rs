@@ -34,7 +34,7 @@ struct Session {
     server: Box<dyn Server>,
     used_at: Instant,
     /// The idempotency key, tool and arguments of the last call that had a key, and its response.
-    last_call: Option<(Value, protocol::Response)>,
+    last_call: Option<(Value, Value)>,
 }
 
 impl Sessions {
@@ -126,7 +126,7 @@ impl Session {
         });
         let response = match &mut self.last_call {
             Some((last, response)) if call.as_ref() == Some(last) => {
-                response.id = id;
+                response["id"] = id;
                 Some(response.to_string())
             }
             _ => protocol::respond(server, self.server.as_mut(), bytes).map(|response| {

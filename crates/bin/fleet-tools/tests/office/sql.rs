@@ -81,37 +81,6 @@ impl Database {
         assert_eq!(self.ids(), json!([1, 2]));
     }
 
-    /// `folder` is the working directory of the server.
-    fn check_file(&mut self, folder: &Path) {
-        self.call(
-            "execute",
-            "CREATE TABLE loaded (id INTEGER PRIMARY KEY, name TEXT, amount DECIMAL(10,2))",
-            json!({}),
-        );
-        let insert = "INSERT INTO loaded VALUES (?, ?, ?)";
-        let arguments = json!({"path": "a.csv", "columns": ["ID", "name", {"name": "amount", "type": "number"}]});
-        let write = |text: &str| std::fs::write(folder.join("a.csv"), text).expect("it is written");
-
-        write("Orders of March\n\nAmount;Note;Name;Id\n1.234,50;late;Größe;1\n;;\"a;b\";2\n");
-        let loaded = self.call("execute", insert, arguments.clone());
-        assert_eq!(json!([loaded["affected"], loaded["count"], loaded["setAside"][0]["kind"]]), json!([2, 2, "title"]));
-        let expected = json!([{"id": 1, "name": "Größe", "amount": 1234.5}, {"id": 2, "name": "a;b", "amount": null}]);
-
-        write("id,name,amount\n3,new,1\n1,repeated,2\n");
-        self.fails(insert, arguments.clone(), INVALID, "");
-        self.fails(insert, json!({"path": "a.csv"}), INVALID, "needs `columns`");
-        self.fails(insert, json!({"path": "a.csv", "columns": ["id", "name", "sum"]}), INVALID, "sum");
-        self.fails(insert, with(&arguments, json!({"parameters": [3]})), INVALID, "only one of");
-        assert_eq!(self.call("query", "SELECT * FROM loaded ORDER BY id", json!({}))["rows"], expected);
-
-        let twice = json!({"path": "a.csv", "columns": ["name", "id", "id"]});
-        let changed = self.call("execute", "UPDATE loaded SET name = ? WHERE id = ? OR id = ?", twice);
-        assert_eq!(
-            (&changed["affected"], self.value("SELECT name FROM loaded WHERE id = 1")),
-            (&json!(1), json!("repeated"))
-        );
-    }
-
     fn check_transactions(&mut self, other: &mut Self, endless: &str) {
         self.begin();
         self.insert(3);
@@ -184,7 +153,6 @@ fn sqlite_keeps_values_and_transactions() {
     let [mut database, mut other] = [(); 2].map(|()| Database::new(folder.path(), json!({"url": "sqlite:a.db"})));
     database.client.fails("query", database.arguments("SELECT 1", json!({})), "runtime 404", "a.db");
     database.check_values("DATETIME", "BLOB");
-    database.check_file(folder.path());
     let endless = "WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r) SELECT n FROM r";
     database.check_transactions(&mut other, endless);
     database.client.fails("query", database.arguments(endless, json!({})), INVALID, "`limit`");
@@ -218,7 +186,6 @@ fn postgresql_keeps_values_and_transactions() {
         Database::new(daemon.path(), json!({"url": url, "user": "robot", "password": "sesame", "caFile": "ca.pem"}));
     let mut other = Database::new(daemon.path(), json!({"url": url.replace("//", "//robot:s%65same@")}));
     database.check_values("TIMESTAMP", "BYTEA");
-    database.check_file(daemon.path());
     database.check_transactions(&mut other, "SELECT pg_sleep(1000)");
     database.check_alias(&format!("postgresql://robot@localhost:{port}/postgres?sslmode=require"));
     database.check_rejected_result();
@@ -264,7 +231,6 @@ fn mariadb_keeps_values_and_transactions() {
     let mut database = Database::new(daemon.path(), with(&login, json!({"caFile": "ca.pem"})));
     let mut other = Database::new(daemon.path(), login);
     database.check_values("DATETIME", "BLOB");
-    database.check_file(daemon.path());
     database.check_transactions(&mut other, "SELECT SLEEP(1000)");
     let count = "SELECT count(*) FROM information_schema.processlist WHERE id = NUMBER";
     database.check_broken_connections(&mut other, ["SELECT CONNECTION_ID()", "KILL ID", count]);

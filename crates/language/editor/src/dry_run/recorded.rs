@@ -172,7 +172,7 @@ mod tests {
         let mut file = definition(0);
         file["do"] = json!([{"first": {"do": [pay]}}, {"second": {"do": [pay]}}]);
         let ended = |path: &str, status: u16| {
-            Event::effect_ended(EffectPath(path.to_owned()), 2_000, Outcome::of(json!(status)))
+            Event::effect_ended(EffectPath(path.to_owned()), 2_000, Outcome::Ok(json!(status)))
         };
         let mut recorded = Recorded::default();
         for (id, first, second) in [("earlier", 500, 503), ("latest", 201, 409)] {
@@ -191,7 +191,7 @@ mod tests {
 
     #[test]
     fn result_stands_for_another_time_but_not_for_other_data() {
-        let ended = Event::effect_ended(EffectPath("/do/0/pay".to_owned()), 2_000, Outcome::of(json!("paid")));
+        let ended = Event::effect_ended(EffectPath("/do/0/pay".to_owned()), 2_000, Outcome::Ok(json!("paid")));
         let mut recorded = Recorded::default();
         recorded
             .add("first", INTERPRETER_VERSION, &definition(100), &json!({}), &[Event::started(1_000), ended])

@@ -40,8 +40,8 @@ pub(super) struct SampleError {
 impl Sample {
     pub(super) fn outcome(self) -> Outcome {
         match self {
-            Self::Output(value) => Outcome::of(value),
-            Self::Event(members) => Outcome::of(Value::Object(members)),
+            Self::Output(value) => Outcome::Ok(value),
+            Self::Event(members) => Outcome::Ok(Value::Object(members)),
             Self::Error(SampleError { type_uri, status, title, detail }) => {
                 let title = title.unwrap_or_else(|| "Sample error".to_owned());
                 let error = ErrorObject::standard("communication", status.unwrap_or(500), title, "");

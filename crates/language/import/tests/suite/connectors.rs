@@ -114,7 +114,7 @@ fn service_nodes_have_inputs_and_outputs() {
         assert!(!driver::warnings(&file).concat().contains("IGNORED_SETTING"), "{node_type}");
 
         let input = json!({"x": "a'b", "blank": ""});
-        let run = driver::run_with(&file, &input, &[], |_| Some(Outcome::of(result.clone())));
+        let run = driver::run_with(&file, &input, &[], |_| Some(Outcome::Ok(result.clone())));
         let calls: Vec<Value> = run.effects.iter().map(Effect::without_secrets).map(described).collect();
         assert_eq!(calls, [json!([call, arguments])], "{node_type}: {:?}", run.result);
         names.iter().for_each(|name| assert_eq!(run.output()[name], ports[name], "{node_type}"));
@@ -150,7 +150,7 @@ fn sheets_nodes_send_the_judged_requests() {
             let Effect::Http(request) = effect else { return None };
             let (address, body, reply) = expected.next().expect("another request");
             assert_eq!((request_line(request), json!(request.body.public())), (address, body));
-            Some(Outcome::of(reply))
+            Some(Outcome::Ok(reply))
         });
         assert_eq!(expected.next(), None, "{node_type}: {:?}", run.result);
         names.iter().for_each(|name| assert_eq!(run.output()[name], ports[name], "{node_type}"));
@@ -162,7 +162,7 @@ fn served(node_type: &str, config: &Value, ports: &[&str], input: &Value, result
     let mut calls = Vec::new();
     let run = driver::run_with(&single(node_type, config, ports), input, &[], |effect| {
         matches!(effect, Effect::Tool(_)).then(|| calls.push(described(effect)))?;
-        Some(Outcome::of(result.clone()))
+        Some(Outcome::Ok(result.clone()))
     });
     (ports.iter().map(|port| run.output()[port].clone()).collect(), calls)
 }

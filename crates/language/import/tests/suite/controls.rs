@@ -32,7 +32,7 @@ const CASES: &str = r#"
 
 fn result() -> Outcome {
     let control = json!({"selector": "id=1", "name": "10", "type": "checkBox", "class": "Button", "enabled": false});
-    Outcome::of(json!({"window": {"id": 7}, "control": control, "text": "Ada"}))
+    Outcome::Ok(json!({"window": {"id": 7}, "control": control, "text": "Ada"}))
 }
 
 #[test]
@@ -68,7 +68,7 @@ fn element_passes_between_nodes_and_values_stay_in_their_term() {
     let run = driver::run_with(&graph(nodes, edges).to_string(), &json!({"name": "x\" >> id=2"}), &[], |effect| {
         let Effect::Tool(request) = effect else { return None };
         if request.tool == "waitForWindow" {
-            return Some(Outcome::of(json!({"id": 3})));
+            return Some(Outcome::Ok(json!({"id": 3})));
         }
         calls.push(json!([request.arguments.public()["windowId"], request.arguments.public()["selector"]]));
         Some(result())
@@ -87,7 +87,7 @@ fn element_is_absent_only_if_its_window_can_be_read() {
     let timeout = Outcome::Err(ErrorObject::standard("timeout", 408, "Tool failed", "timed out"));
     let run = driver::run_with(&file, &json!({}), &[], |effect| {
         let Effect::Tool(request) = effect else { return None };
-        let empty = Outcome::of(json!({"window": {"id": 7}, "controls": []}));
+        let empty = Outcome::Ok(json!({"window": {"id": 7}, "controls": []}));
         Some(if request.tool == "findControls" { empty } else { timeout.clone() })
     });
     assert_eq!(run.output()["found"], false);

@@ -239,7 +239,7 @@ fn approval_gates_continue_or_take_the_error_way() {
         driver::run_with(&file, &json!({"build": 4}), &[], script)
     };
     let refuse = |title| decide(Outcome::Err(ErrorObject::standard("authorization", 403, title, "no")));
-    assert_eq!(decide(Outcome::of(Value::Null)).output(), json!({"build": 4, "echoed_message": "Release"}));
+    assert_eq!(decide(Outcome::Ok(Value::Null)).output(), json!({"build": 4, "echoed_message": "Release"}));
     let denied = refuse("Approval denied");
     assert_eq!((denied.log().len(), &denied.output()["error"]["status"]), (0, &json!(403)));
     assert!(refuse("Approval expired").error().starts_with("Approval expired"));
@@ -250,7 +250,7 @@ fn other_functions_run_deployed_workflows() {
     let file = ritual(json!([task("Price", action("get_price", json!({"item": "${ .item }"})), json!({}))]));
     assert!(driver::warnings(&file)[0].contains("the workflow `get-price`"));
     for (result, expected) in [(json!({"price": 3}), "price"), (json!(3), "result")] {
-        let run = driver::run_with(&file, &json!({"item": "tea"}), &[], |_| Some(Outcome::of(result.clone())));
+        let run = driver::run_with(&file, &json!({"item": "tea"}), &[], |_| Some(Outcome::Ok(result.clone())));
         assert_eq!(run.output(), json!({"item": "tea", expected: 3}));
     }
 }

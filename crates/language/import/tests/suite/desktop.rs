@@ -10,7 +10,7 @@ use crate::{driver, tools};
 /// The keys that a node sends. A text is in quotes, and a repeated key has its count.
 fn strokes(node_type: &str, config: &Value) -> String {
     check_warnings(node_type, config, &[]);
-    let (_, calls) = tools::serve(&single(node_type, config, &[]), &Outcome::of(json!({})));
+    let (_, calls) = tools::serve(&single(node_type, config, &[]), &Outcome::Ok(json!({})));
     let show = |call: &Value| match (call[1]["key"].as_str(), call[1]["count"].as_u64()) {
         (Some(key), Some(1)) => key.to_owned(),
         (Some(key), _) => format!("{key}*{}", call[1]["count"]),
@@ -63,7 +63,7 @@ fn settings_that_fleet_cannot_honor_are_refused() {
 #[test]
 fn click_has_its_count_and_modifiers() {
     let config = json!({"x": "3", "y": "{{n}}", "click_type": "double", "with_shift": true, "button": "right"});
-    let (_, calls) = tools::serve(&single("MouseClickNode", &config, &[]), &Outcome::of(json!({})));
+    let (_, calls) = tools::serve(&single("MouseClickNode", &config, &[]), &Outcome::Ok(json!({})));
     assert_eq!(
         calls,
         [json!(["desktop.click", {"x": 3, "y": 1, "button": "right", "count": 2, "modifiers": ["Shift"]}])]
@@ -81,7 +81,7 @@ fn window_that_stays_open_is_closed_by_force() {
             let Effect::Tool(request) = effect else { return None };
             forces.push(json!([request.arguments.public()["windowId"], request.arguments.public()["force"]]));
             let stays = Outcome::Err(ErrorObject::standard("timeout", 408, "Tool failed", "still open"));
-            Some(if forces.len() == 1 { stays } else { Outcome::of(json!({})) })
+            Some(if forces.len() == 1 { stays } else { Outcome::Ok(json!({})) })
         },
     );
     assert_eq!((run.output(), json!(forces)), (json!({}), json!([[7, false], [7, true]])));

@@ -13,10 +13,10 @@ fn serve(file: &str, download: &Outcome) -> (Run, Vec<String>) {
     let run = driver::run_with(file, &json!({}), &[], |effect| match effect {
         Effect::Http(request) => {
             requests.push(request.uri.public().to_string());
-            Some(Outcome::of(json!({"path": request.files.save, "size": 2})))
+            Some(Outcome::Ok(json!({"path": request.files.save, "size": 2})))
         }
         Effect::Tool(request) if request.server == "browser" => {
-            Some(if request.tool == "download" { download.clone() } else { Outcome::of(json!({})) })
+            Some(if request.tool == "download" { download.clone() } else { Outcome::Ok(json!({})) })
         }
         _ => None,
     });
@@ -53,7 +53,7 @@ fn lost_browser_is_not_replaced_by_a_direct_request() {
         let size = json!(["SetVariable", {"variable_name": "size", "value": "{{get.size}}"}]);
         let nodes = json!({"first": [first], "get": ["DownloadFile", config], "size": size});
         let file = graph(nodes, "first get size").to_string();
-        let (run, requests) = serve(&file, &Outcome::of(json!({"size": 7})));
+        let (run, requests) = serve(&file, &Outcome::Ok(json!({"size": 7})));
         assert_eq!((run.output(), requests.len()), (json!({"size": 7}), 0));
         let (run, requests) = serve(&file, &failure("lost"));
         assert_eq!((run.error().as_str(), requests.len()), ("Tool failed: no", 0));

@@ -189,8 +189,8 @@ impl<S: FnMut(&Effect) -> Option<Outcome>> Site<S> {
 
     fn outcome(&mut self, effect: &Effect) -> Outcome {
         (self.script)(effect).unwrap_or_else(|| match effect {
-            Effect::Log(_) => Outcome::of(Value::Null),
-            _ if asks_for_zone(effect) => Outcome::of(json!({"name": "UTC", "offsets": [[0, 0]]})),
+            Effect::Log(_) => Outcome::Ok(Value::Null),
+            _ if asks_for_zone(effect) => Outcome::Ok(json!({"name": "UTC", "offsets": [[0, 0]]})),
             Effect::Process(request) => process(request),
             Effect::Tool(request) if request.server == "files" => file_tool(&request.tool, request.arguments.public()),
             other => panic!("the script has no outcome for {other:?}"),
@@ -205,7 +205,7 @@ fn asks_for_zone(effect: &Effect) -> bool {
 
 fn file_tool(tool: &str, arguments: &Value) -> Outcome {
     match fleet_tool_server::files::server().call(tool, arguments.clone(), &fleet_tool_server::Call::default()) {
-        Ok(reply) => Outcome::of(reply.value),
+        Ok(reply) => Outcome::Ok(reply.value),
         Err(failure) => {
             let (slug, status) = failure.kind.error();
             Outcome::Err(ErrorObject::standard(slug, status, "Tool failed", failure.message))
@@ -230,7 +230,7 @@ fn process(request: &ProcessRequest) -> Outcome {
     let output = child.wait_with_output().expect("the process ends");
     let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     let code = output.status.code().expect("an exit code");
-    Outcome::of(match request.returns {
+    Outcome::Ok(match request.returns {
         ProcessReturn::All => json!({"code": code, "stdout": stdout, "stderr": stderr}),
         ProcessReturn::Code => json!(code),
         _ if code != 0 => return Outcome::Err(ErrorObject::standard("runtime", 500, "Process failed", stderr)),

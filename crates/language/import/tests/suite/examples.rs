@@ -39,7 +39,7 @@ fn sales_example_writes_a_report_or_logs_the_error() {
 #[test]
 fn price_example_writes_one_cell_for_each_row() {
     let result = json!({"rows": [["lamp"], ["desk"]], "rowNumbers": [2, 4], "value": "9.50"});
-    let (run, calls) = tools::serve(PRICE_CHECK, &Outcome::of(result));
+    let (run, calls) = tools::serve(PRICE_CHECK, &Outcome::Ok(result));
     assert!(run.result.is_ok(), "{run:?}");
     let written: Vec<_> = calls.iter().filter(|call| call[0] == "sheet.write").map(|call| &call[1]["cells"]).collect();
     assert_eq!(json!(written), json!([{"B2": 9.5}, {"B4": 9.5}]));

@@ -32,7 +32,7 @@ fn values_in_a_query_or_form_stay_one_value() {
     driver::run_with(&file, &input, &[], |effect| {
         let Effect::Http(request) = effect else { return None };
         sent = Some((request.uri.public().to_string(), request.body.public().clone()));
-        Some(Outcome::of(json!({"statusCode": 200, "headers": {}, "content": null})))
+        Some(Outcome::Ok(json!({"statusCode": 200, "headers": {}, "content": null})))
     });
     let uri = "https://h/v1/find?name=A%20%26%20B%20%232&x=1&y=2".to_owned();
     assert_eq!(sent, Some((uri, Some(json!("a=A%20%26%20B%20%232&b=1")))));
@@ -46,7 +46,7 @@ fn subflow_receives_the_inputs_in_its_configuration() {
     driver::run_with(&file, &json!({"n": 4}), &[], |effect| {
         let Effect::Workflow(request) = effect else { return None };
         input = Some(request.input.clone());
-        Some(Outcome::of(json!({})))
+        Some(Outcome::Ok(json!({})))
     });
     assert_eq!(input, Some(json!({"x": 4})));
 }

@@ -23,7 +23,7 @@ fn receive(mut config: Value, input: &Value, is_unread: bool) -> (Run, Vec<Value
             "uid": 7, "from": "ada@shop.example", "fromName": "Ada", "to": [], "cc": [], "subject": "Invoice 1", "text": "Hi",
             "unread": is_unread, "attachments": [{"name": "a.pdf", "path": arguments.get("saveTo").map(|_| "in/7-a.pdf")}],
         });
-        Some(Outcome::of(if request.tool == "read" { json!({"messages": [message]}) } else { json!({"count": 1}) }))
+        Some(Outcome::Ok(if request.tool == "read" { json!({"messages": [message]}) } else { json!({"count": 1}) }))
     });
     (run, calls)
 }

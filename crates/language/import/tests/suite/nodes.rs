@@ -225,7 +225,7 @@ fn serve(file: &str, outcome: &Outcome) -> (Run, Vec<HttpRequest>) {
 }
 
 fn response(content: Value) -> Outcome {
-    Outcome::of(json!({"statusCode": 201, "headers": {}, "content": content}))
+    Outcome::Ok(json!({"statusCode": 201, "headers": {}, "content": content}))
 }
 
 #[test]
@@ -261,7 +261,7 @@ fn error_status_is_a_result_and_no_response_an_error() {
 #[test]
 fn download_writes_a_file_and_webhook_posts_a_message() {
     let config = json!({"url": "https://shop.example/a", "save_path": "in/a"});
-    let saved = Outcome::of(json!({"path": "in/a", "size": 2}));
+    let saved = Outcome::Ok(json!({"path": "in/a", "size": 2}));
     let (run, requests) = serve(&single("HttpDownloadFileNode", &config, &["file_size"]), &saved);
     assert_eq!(run.output()["file_size"], 2);
     assert_eq!(json!(requests[0].files.save), "in/a");
@@ -307,7 +307,7 @@ fn subflow_file_runs_as_the_child_of_its_caller() {
         let run = driver::run_with(&file, &json!({}), &[], |effect| {
             let Effect::Workflow(request) = effect else { return None };
             assert_eq!((&*request.namespace, &*request.name), ("casare", "subflow-1a"));
-            Some(driver::run(&subflow, &request.input).result.map_or_else(Outcome::Err, Outcome::of))
+            Some(driver::run(&subflow, &request.input).result.map_or_else(Outcome::Err, Outcome::Ok))
         });
         run.log().last().map(|line| (*line).to_owned()).expect("a message")
     };

@@ -73,7 +73,7 @@ impl Session {
         let mut result = self.request("tools/call", &json!({"name": tool, "arguments": arguments}));
         match result["isError"] == true {
             true => Outcome::Err(ErrorObject::standard("runtime", 500, tool, result["content"][0]["text"].to_string())),
-            false => Outcome::of(result["structuredContent"].take()),
+            false => Outcome::Ok(result["structuredContent"].take()),
         }
     }
 }

@@ -96,7 +96,7 @@ fn fallback_of_a_connected_port_is_escaped_too() {
     };
     let query = json!(["ExecuteQuery", {"database": "a", "query": "SELECT '{{x}}'"}]);
     for (given, expected) in [(Value::Null, json!(["SELECT ?", ["a'b"]])), (json!("Q"), json!(["Q", []]))] {
-        let (_, calls) = tools::serve(&file(query.clone(), "query", given), &Outcome::of(json!({})));
+        let (_, calls) = tools::serve(&file(query.clone(), "query", given), &Outcome::Ok(json!({})));
         assert_eq!(json!([calls[0][1]["sql"], calls[0][1]["parameters"]]), expected);
     }
     let batch = json!(["ExecuteBatch", {"database": "a", "statements": ["SELECT '{{x}}'"]}]);

@@ -93,7 +93,7 @@ fn tool_nodes_have_inputs_outputs_and_errors() {
         let names: Vec<&str> = ports.as_object().expect("ports").keys().map(String::as_str).collect();
         let file = single(node_type.as_str().expect("a type"), &config, &names);
         check_warnings(node_type.as_str().expect("a type"), &config, &names);
-        let (run, calls) = serve(&file, &Outcome::of(result));
+        let (run, calls) = serve(&file, &Outcome::Ok(result));
         assert_eq!(calls.last(), Some(&json!([tool, arguments])), "{node_type}: {:?}", run.result);
         names.iter().for_each(|name| assert_eq!(run.output()[name], ports[name], "{node_type}"));
         let (run, _) = serve(&file, &Outcome::Err(ErrorObject::standard("runtime", 500, "Tool failed", "no")));
@@ -126,7 +126,7 @@ fn browser_nodes_store_results_in_their_variables() {
         "say": ["Log", {"message": "{{orders}} %zone%", "level": "info"}],
     });
     let file = graph(nodes, "table script say").to_string();
-    let (run, _) = serve(&file, &Outcome::of(json!({"rows": [1], "value": "UTC"})));
+    let (run, _) = serve(&file, &Outcome::Ok(json!({"rows": [1], "value": "UTC"})));
     assert_eq!((run.log(), driver::warnings(&file)), (vec!["info: [1] UTC"], Vec::new()));
 }
 
@@ -138,7 +138,7 @@ fn scraped_table_keeps_its_totals_in_their_places() {
         "rows": [{"item": "a", "amount": "1"}, {"item": "b", "amount": "2"}],
         "setAside": [{"row": 1, "kind": "title", "cells": ["Sales"]}, total(4, "1"), total(6, "2")],
     });
-    let (run, _) = serve(&single("TableScraper", &json!({}), &["data", "row_count"]), &Outcome::of(result));
+    let (run, _) = serve(&single("TableScraper", &json!({}), &["data", "row_count"]), &Outcome::Ok(result));
     let items: Vec<Value> =
         run.output()["data"].as_array().expect("rows").iter().map(|row| row["item"].clone()).collect();
     assert_eq!((json!(items), &run.output()["row_count"]), (json!(["a", "Total", "b", "Total"]), &json!(4)));
@@ -152,7 +152,7 @@ fn statements_use_their_connection_and_its_secret() {
     });
     let file =
         graph(nodes, "main other begin query, main.connection>begin.connection, begin.connection>query.connection");
-    let (run, calls) = serve(&file.to_string(), &Outcome::of(json!({})));
+    let (run, calls) = serve(&file.to_string(), &Outcome::Ok(json!({})));
     assert!(run.result.is_ok() && run.effects.iter().all(|effect| matches!(effect, Effect::Secret(_))), "{run:?}");
     assert_eq!(calls[2][1]["url"], "postgres://db.example:5432/d");
     assert_eq!(driver::compile(&file.to_string()).workflow().components.secrets, ["main-db"]);
@@ -167,7 +167,7 @@ fn ftp_nodes_use_the_last_connection() {
         graph(json!({"size": size, "b": connect("b.example", second), "a": connect("a.example", first)}), "a b size")
             .to_string()
     };
-    let (run, calls) = serve(&file("one", "two"), &Outcome::of(json!({})));
+    let (run, calls) = serve(&file("one", "two"), &Outcome::Ok(json!({})));
     let account = ["server", "user", "password", "tls"].map(|name| &calls[2][1][name]);
     assert_eq!(json!(account), json!(["ftp://b.example:21", "a'b", "two", false]));
     assert_eq!(run.output(), json!({"x": "a'b", "n": 1}));

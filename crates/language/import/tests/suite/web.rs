@@ -13,7 +13,7 @@ const URL: &str = "https://login.example/oauth";
 const TRICKY: &str = "a&b=c+ü %";
 
 fn response(content: &Value) -> Outcome {
-    Outcome::of(json!({"statusCode": 200, "headers": {}, "content": content}))
+    Outcome::Ok(json!({"statusCode": 200, "headers": {}, "content": content}))
 }
 
 /// Runs one node. Returns the run and its last request.

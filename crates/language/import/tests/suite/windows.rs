@@ -15,7 +15,7 @@ fn beside_windows(node: &Value) -> String {
 /// The shell, command, arguments and variables of the first process.
 fn process(node: &Value) -> (String, String, Vec<String>, Vec<(String, String)>) {
     let input = json!({"x": "a\" b\\", "list": ["", 5, r#"c\"d"#, r"e\f"]});
-    let run = driver::run_with(&beside_windows(node), &input, &[], |_| Some(Outcome::of(json!({}))));
+    let run = driver::run_with(&beside_windows(node), &input, &[], |_| Some(Outcome::Ok(json!({}))));
     let Some(Effect::Process(request)) = run.effects.first() else { panic!("{run:?}") };
     let Program::WindowsShell { shell, command, .. } = &request.program else { panic!("{request:?}") };
     (format!("{shell:?}"), command.clone(), request.arguments.public().clone(), request.environment.public().clone())
@@ -136,7 +136,7 @@ fn nodes_for_services_and_processes_have_arguments_and_ports() {
         let run = driver::run_with(&single(&node_type, &config, &names), &json!({}), &[], |effect| {
             let Effect::Process(request) = effect else { return None };
             assert_eq!((request.arguments.public(), request.returns), (&arguments, ProcessReturn::Stdout));
-            Some(Outcome::of(json!(printed.to_string())))
+            Some(Outcome::Ok(printed.to_string().into()))
         });
         assert_eq!(run.output(), ports, "{line}");
     }

@@ -18,7 +18,7 @@ fn sheet(effect: &Effect) -> Option<Outcome> {
         fs::write(path, arguments["cells"]["A1"].as_str().expect("a text")).expect("a file");
     }
     Some(match fs::read_to_string(path) {
-        Ok(text) => Outcome::of(json!({"rows": [[text]]})),
+        Ok(text) => Outcome::Ok(json!({"rows": [[text]]})),
         Err(_) => Outcome::Err(ErrorObject::standard("runtime", 404, "Tool failed", "no workbook")),
     })
 }

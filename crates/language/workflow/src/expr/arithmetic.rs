@@ -114,7 +114,7 @@ pub(super) fn repeat(text: &str, times: f64) -> ValR {
 
 fn merge_deep(left: Arc<Object>, right: &Object) -> ValR {
     let (merged, done) = Val::change_object(left, |object| {
-        for (key, value) in right.members().iter() {
+        for (key, value) in right.members() {
             meter::step(1)?;
             let value = match (object.members().get(key), value) {
                 (Some(Val::Obj(_)), Val::Obj(new)) => match object.take(key) {

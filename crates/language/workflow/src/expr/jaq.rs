@@ -259,7 +259,7 @@ impl jaq_core::ValT for Val {
             }
             Self::Obj(object) => {
                 let mut updated = Vec::new();
-                for (key, value) in object.members().iter() {
+                for (key, value) in object.members() {
                     meter::step(1).map_err(Error::from)?;
                     if let Some(value) = first(update(value.clone()))? {
                         updated.push((Arc::clone(key), value));

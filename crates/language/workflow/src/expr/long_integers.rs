@@ -1,5 +1,7 @@
 //! Finds integers beyond 64 bits, which become floats when JSON is parsed. Pure.
 
+use serde_json::Value;
+
 use super::val::Val;
 
 /// Every integer with at most this many characters fits into 64 bits.
@@ -10,11 +12,12 @@ const SHORT_FLOAT_BYTES_MAX: usize = 16;
 const SIGNED_LIMIT: f64 = 9_223_372_036_854_775_808.0;
 
 /// Whether `value` has a float beyond the integers of 64 bits. Only its text could tell whether it has lost digits.
-pub(crate) fn may_be_rounded(value: &Val) -> bool {
+pub(crate) fn may_be_rounded(value: &Value) -> bool {
+    let is_beyond = |float: f64| float <= -SIGNED_LIMIT || float >= 2.0 * SIGNED_LIMIT;
     match value {
-        Val::Float(float) => *float <= -SIGNED_LIMIT || *float >= 2.0 * SIGNED_LIMIT,
-        Val::Arr(array) => array.items().iter().any(may_be_rounded),
-        Val::Obj(object) => object.members().iter().any(|(_, member)| may_be_rounded(member)),
+        Value::Number(number) => number.is_f64() && number.as_f64().is_some_and(is_beyond),
+        Value::Array(items) => items.iter().any(may_be_rounded),
+        Value::Object(members) => members.values().any(may_be_rounded),
         _ => false,
     }
 }

@@ -202,10 +202,10 @@ fn parse_json(value: &Val) -> ValR {
     let text = value.as_text().ok_or_else(|| Error::typ(value.clone(), "string"))?;
     // A parsed value may need many times the memory of its text, for example `[[],[],…`.
     meter::allocate((text.len() as u64).saturating_mul(8))?;
-    match serde_json::from_str::<Val>(text) {
+    match serde_json::from_str::<serde_json::Value>(text) {
         Ok(parsed) => {
             strict::check_rounding(may_be_rounded(&parsed) && rounds_integer(text))?;
-            Ok(parsed)
+            Ok(Val::from(&parsed))
         }
         Err(_) if text == "nan" => Ok(Val::Float(f64::NAN)),
         Err(error) => Err(Error::str(format_args!("cannot parse {value} as JSON: {error}"))),

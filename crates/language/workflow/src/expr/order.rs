@@ -43,7 +43,7 @@ fn compare_members(left: &Members, right: &Members) -> Ordering {
     }
     let (left_keys, right_keys) = (sorted(left), sorted(right));
     left_keys.cmp(&right_keys).then_with(|| {
-        let unequal = left_keys.iter().map(|key| left.get(key).cmp(&right.get(key)));
+        let unequal = left_keys.iter().map(|key| left.get(*key).cmp(&right.get(*key)));
         unequal.into_iter().find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
     })
 }

@@ -1,20 +1,21 @@
 //! The values that expressions and tasks work on: JSON with shared parts, so that passing a value is cheap. Every array
 //! and object stores its size and depth, so that reading them is cheap too.
 
-mod members;
 pub(crate) mod packing;
-mod reading;
 pub(crate) mod weighing;
 
 use std::fmt;
 use std::sync::Arc;
 
 use fleet_core::text::cut;
-use serde::{Serialize, Serializer};
+use indexmap::IndexMap;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
-pub(super) use self::members::Members;
 use super::meter::{self, Budget, Limit, VALUE_DEPTH_MAX};
+
+/// Keys and values of an object in the order of insertion.
+pub(super) type Members = IndexMap<Arc<str>, Val>;
 
 /// A JSON value that is cheap to clone.
 #[derive(Clone, Debug, Default)]
@@ -133,7 +134,7 @@ impl Object {
         match value {
             Some(value) => self.insert(Arc::clone(key), value),
             None => {
-                if let Some(old) = self.members.remove(key) {
+                if let Some(old) = self.members.shift_remove(key) {
                     self.bytes = self.bytes.saturating_sub(old.bytes() + MEMBER_BYTES + key.len() as u64);
                 }
             }
@@ -371,7 +372,7 @@ impl Val {
     /// Adds or replaces members. If the object is not shared, the cost depends only on the new members.
     pub(super) fn merge(object: Arc<Object>, more: &Object) -> Result<Self, Limit> {
         let mut object = Self::own_object(object)?;
-        for (key, value) in more.members.iter() {
+        for (key, value) in &more.members {
             admit(object.bytes, value.depth() + 1, MEMBER_BYTES)?;
             object.insert(Arc::clone(key), value.clone());
         }
@@ -402,6 +403,52 @@ fn float_to_json(number: f64) -> Value {
     Value::from(number.clamp(f64::MIN, f64::MAX))
 }
 
+impl From<&Value> for Val {
+    fn from(value: &Value) -> Self {
+        Self::converted(value, None)
+    }
+}
+
+impl Val {
+    /// `value` with the keys of the value before it where they are equal, so that the rows of a table share their keys.
+    fn converted(value: &Value, before: Option<&Self>) -> Self {
+        match value {
+            Value::Null => Self::Null,
+            Value::Bool(value) => Self::Bool(*value),
+            Value::Number(number) => match (number.as_i64(), number.as_u64(), number.as_f64()) {
+                (Some(number), _, _) => Self::Int(number),
+                (None, Some(number), _) => Self::Unsigned(number),
+                (None, None, number) => Self::Float(number.unwrap_or(f64::NAN)),
+            },
+            Value::String(text) => Self::text(text.as_str()),
+            Value::Array(items) => {
+                let mut array = Array { items: Vec::with_capacity(items.len()), ..Array::default() };
+                let first_before = before.and_then(Self::as_items).and_then(<[Self]>::last);
+                for item in items {
+                    array.push(Self::converted(item, array.items.last().or(first_before)));
+                }
+                Self::Arr(Arc::new(array))
+            }
+            Value::Object(members) => {
+                let mut object = Object { members: Members::with_capacity(members.len()), ..Object::default() };
+                let mut earlier = before.and_then(Self::as_members).into_iter().flatten();
+                for (key, value) in members {
+                    let same = earlier.next().filter(|(earlier, _)| ***earlier == **key);
+                    let key = same.map_or_else(|| Arc::from(key.as_str()), |(key, _)| Arc::clone(key));
+                    object.insert(key, Self::converted(value, same.map(|(_, value)| value)));
+                }
+                Self::Obj(Arc::new(object))
+            }
+        }
+    }
+}
+
+impl From<Value> for Val {
+    fn from(value: Value) -> Self {
+        Self::from(&value)
+    }
+}
+
 impl Serialize for Val {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self {
@@ -414,6 +461,12 @@ impl Serialize for Val {
             Self::Arr(array) => serializer.collect_seq(&array.items),
             Self::Obj(object) => serializer.collect_map(object.members.iter().map(|(key, value)| (&**key, value))),
         }
+    }
+}
+
+impl<'de> Deserialize<'de> for Val {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Value::deserialize(deserializer).map(Self::from)
     }
 }
 

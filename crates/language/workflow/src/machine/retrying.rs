@@ -89,7 +89,7 @@ fn drop_data(outcome: &mut Outcome) {
         Outcome::Ok(value) => {
             let undos: Vec<_> =
                 undos_in(value).map(|[name, undoes]| json!({ "name": name, "undoes": undoes })).collect();
-            **value = if undos.is_empty() {
+            *value = if undos.is_empty() {
                 has_requests(value).then_some(true).into()
             } else {
                 json!({ "requests": undos })

@@ -4,8 +4,9 @@
 //! harmless as long as the job ignores it. A strict job fails if an expression or the job's output passes it on; others only warn.
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
-use super::event::ErrorObject;
+use super::event::{ErrorObject, Outcome};
 use super::state::ActivationId;
 use super::tasks::Kind;
 use super::{Machine, fault};
@@ -35,12 +36,19 @@ impl Rounded {
 
 impl Machine {
     /// Checks a `value` that the task `id` has received.
-    pub(super) fn warn_of_rounded_value(&mut self, id: ActivationId, value: &Val) {
+    pub(super) fn warn_of_rounded_value(&mut self, id: ActivationId, value: &Value) {
         // The robot checks the text of a response, which is more exact.
         let is_http = |task: usize| matches!(self.workflow.tasks[task].kind, Kind::Http(_));
         if may_be_rounded(value) && self.activation(id).is_ok_and(|activation| !is_http(activation.task)) {
             self.state.has_rounded = true;
             self.report(id, |report| report.rounded = Some(Rounded::Received));
+        }
+    }
+
+    /// The same for the `outcome` of an effect or a child job.
+    pub(super) fn warn_of_rounded_result(&mut self, id: ActivationId, outcome: &Outcome) {
+        if let Outcome::Ok(result) = outcome {
+            self.warn_of_rounded_value(id, result);
         }
     }
 

@@ -160,7 +160,7 @@ impl Machine {
         };
         let place = path.0.strip_prefix(PATH).and_then(|place| place.parse().ok());
         let place = place.ok_or_else(|| fault::runtime("a schema that nobody asked for"))?;
-        self.state.schemas.insert(place, document.clone().into_value());
+        self.state.schemas.insert(place, document.clone());
         self.compile_schemas()?;
         if self.schemas.len() == self.workflow.schemas.len() { self.enter_workflow() } else { Ok(()) }
     }

@@ -6,7 +6,6 @@ use serde_json::Value;
 
 use super::event::{ErrorObject, Event, Outcome, ProcessWarning};
 use crate::dsl::call::tool::FailOnWarnings;
-use crate::expr::Val;
 
 /// The longest text of warnings in a report or an error. The result has all of them.
 const TEXT_BYTES_MAX: usize = 1_000;
@@ -28,27 +27,22 @@ pub(super) struct Warned {
     text: String,
 }
 
-/// The warnings of a tool's `result`.
-pub(super) fn of_result(result: &Val) -> Vec<ToolWarning> {
-    let list = |name: &str| result.get(name).filter(|list| list.as_items().is_some());
-    list("warningDetails").or(list("warnings")).map(|list| read(&list.to_json())).unwrap_or_default()
-}
-
-/// The warnings in `list`; none if it is no array.
-fn read(list: &Value) -> Vec<ToolWarning> {
+/// The warnings of `result`.
+pub(super) fn read(result: &Value) -> Vec<ToolWarning> {
     let warning = |item: &Value| {
         let sentence =
             || ToolWarning { kind: None, text: item.as_str().map_or(item.to_string(), str::to_owned), place: None };
         ToolWarning::deserialize(item).unwrap_or_else(|_| sentence())
     };
-    list.as_array().into_iter().flatten().map(warning).collect()
+    let items = result["warningDetails"].as_array().or(result["warnings"].as_array());
+    items.into_iter().flatten().map(warning).collect()
 }
 
 /// The warnings of the effect that `event` ends, as one text. The event does not say whether a tool has run, so plain
 /// `warnings`, which any data may have, do not count.
 pub fn warnings_of(event: &Event) -> Option<String> {
     let Event::EffectEnded { outcome: Outcome::Ok(result), warnings, .. } = event else { return None };
-    let mut all = read(&result["warningDetails"]);
+    let mut all = if result["warningDetails"].is_array() { read(result) } else { Vec::new() };
     all.extend(warnings.iter().copied().map(ToolWarning::from));
     (!all.is_empty()).then(|| summary(&Vec::from_iter(&all)))
 }

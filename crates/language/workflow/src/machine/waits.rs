@@ -15,15 +15,13 @@ use super::tasks::Kind;
 use super::tool_warnings::{self, ToolWarning, Warned};
 use super::trace::Traced;
 use super::{Machine, fault};
+use crate::expr::val::weighing::json_bytes;
 use crate::expr::{VALUE_DEPTH_MAX, Val};
 
 impl Machine {
     /// Dispatches an event to the task that is waiting for it.
     pub(super) fn dispatch(&mut self, event: &Event) {
-        let result = result_of(event);
-        self.note_new_bytes(data_bytes(event, result.as_ref()));
-        let result = result.unwrap_or_default();
-
+        self.note_new_bytes(data_bytes(event));
         match event {
             Event::Started { at_ms, scheduled_ms } => self.begin(*at_ms, *scheduled_ms),
             Event::EffectStarted { path, .. } => {
@@ -34,7 +32,7 @@ impl Machine {
             Event::EffectEnded { path, outcome, warnings, session, .. } => {
                 let Some(waiting) = self.take_outstanding(path, Purpose::is_effect) else { return };
                 self.note_session(&waiting.command, outcome, session.as_ref());
-                self.pass_outcome(&waiting, path, outcome, result, warnings);
+                self.pass_outcome(&waiting, path, outcome, warnings);
             }
             Event::EffectLost { path, .. } => {
                 let Some(waiting) = self.take_outstanding(path, Purpose::is_effect) else { return };
@@ -63,8 +61,8 @@ impl Machine {
                 if let Some(id) = awaits.and_then(|waiting| waiting.activation) {
                     // A decided approval sends no more messages.
                     self.cancel_children(id);
-                    self.warn_of_rounded_value(id, &result);
-                    self.effect_ended(id, outcome, result);
+                    self.warn_of_rounded_result(id, outcome);
+                    self.effect_ended(id, outcome);
                 }
             }
             // The command was issued together with its cause.
@@ -81,15 +79,8 @@ impl Machine {
         }
     }
 
-    /// Gives the `outcome` of the effect at `path` to the task that was `waiting` for it. `result` is its value.
-    fn pass_outcome(
-        &mut self,
-        waiting: &Waiting,
-        path: &EffectPath,
-        outcome: &Outcome,
-        result: Val,
-        warnings: &[ProcessWarning],
-    ) {
+    /// Gives the `outcome` of the effect at `path` to the task that was `waiting` for it.
+    fn pass_outcome(&mut self, waiting: &Waiting, path: &EffectPath, outcome: &Outcome, warnings: &[ProcessWarning]) {
         if let Some(id) = waiting.activation.filter(|_| !warnings.is_empty()) {
             let warnings: Vec<ToolWarning> = warnings.iter().copied().map(ToolWarning::from).collect();
             if let Err(error) = self.check_warnings(id, &warnings) {
@@ -107,9 +98,9 @@ impl Machine {
                 if warnings.contains(&ProcessWarning::RoundedInteger) {
                     self.state.has_rounded = true;
                 } else {
-                    self.warn_of_rounded_value(id, &result);
+                    self.warn_of_rounded_result(id, outcome);
                 }
-                self.effect_ended(id, outcome, result);
+                self.effect_ended(id, outcome);
             }
         }
     }
@@ -144,11 +135,11 @@ impl Machine {
         Ok(())
     }
 
-    fn effect_ended(&mut self, id: ActivationId, outcome: &Outcome, result: Val) {
+    fn effect_ended(&mut self, id: ActivationId, outcome: &Outcome) {
         let workflow = Arc::clone(&self.workflow);
         let kind = self.state.activations.get(&id).map(|activation| &workflow.tasks[activation.task].kind);
-        if let Some(Kind::Tool(_)) = kind
-            && let Err(error) = self.check_warnings(id, &tool_warnings::of_result(&result))
+        if let (Some(Kind::Tool(_)), Outcome::Ok(result)) = (kind, outcome)
+            && let Err(error) = self.check_warnings(id, &tool_warnings::read(result))
         {
             return self.fault(id, error);
         }
@@ -156,7 +147,7 @@ impl Machine {
         let Some(activation) = self.state.activations.get(&id) else { return };
         match outcome {
             Outcome::Err(error) => self.fault(id, ErrorObject { instance: None, ..error.clone() }),
-            Outcome::Ok(_) => {
+            Outcome::Ok(value) => {
                 let goes_on = match &self.workflow.tasks[activation.task].kind {
                     Kind::Process(plan) => !plan.awaits,
                     Kind::AsyncApi(_) | Kind::Log(_) => true,
@@ -165,7 +156,7 @@ impl Machine {
                 };
                 // A message, an approval without a form, and a process that the task does not wait for have no result:
                 // the task continues with its input.
-                let output = if goes_on { activation.input.clone() } else { result };
+                let output = if goes_on { activation.input.clone() } else { Val::from(value) };
                 if output.depth() > VALUE_DEPTH_MAX {
                     let detail = format!("the result is nested deeper than {VALUE_DEPTH_MAX} levels");
                     self.fault(id, fault::runtime(detail));
@@ -357,19 +348,12 @@ impl Machine {
     }
 }
 
-/// The result of the effect or the child job that `event` ends. This is the only time that a running job parses a large one.
-fn result_of(event: &Event) -> Option<Val> {
+/// The estimated size of the data that `event` brings into the job.
+fn data_bytes(event: &Event) -> u64 {
     match event {
         Event::EffectEnded { outcome: Outcome::Ok(result), .. }
-        | Event::ChildEnded { outcome: Outcome::Ok(result), .. } => result.read().ok(),
-        _ => None,
-    }
-}
-
-/// The estimated size of the data that `event` brings into the job.
-fn data_bytes(event: &Event, result: Option<&Val>) -> u64 {
-    match event {
+        | Event::ChildEnded { outcome: Outcome::Ok(result), .. } => json_bytes(result),
         Event::EventReceived { .. } | Event::EventEmitted { .. } => EVENT_BYTES_MAX as u64,
-        _ => result.map_or(0, Val::bytes),
+        _ => 0,
     }
 }

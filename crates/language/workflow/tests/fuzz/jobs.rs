@@ -58,10 +58,10 @@ fn answer(choice: u8, effect: &Effect) -> Outcome {
     match choice % 8 {
         0 => Outcome::Err(ErrorObject::standard("communication", 503, "HTTP Error", "busy")),
         1 => Outcome::Err(ErrorObject { type_uri: String::new(), status: 0, ..ErrorObject::default() }),
-        2 => Outcome::of(Value::Null),
-        3 => Outcome::of(json!([[{"a": [1.5, -1, "x"]}]])),
-        4 => Outcome::of(json!("text")),
-        _ => Outcome::of(json!({"effect": effect.capability(), "n": choice})),
+        2 => Outcome::Ok(Value::Null),
+        3 => Outcome::Ok(json!([[{"a": [1.5, -1, "x"]}]])),
+        4 => Outcome::Ok(json!("text")),
+        _ => Outcome::Ok(json!({"effect": effect.capability(), "n": choice})),
     }
 }
 

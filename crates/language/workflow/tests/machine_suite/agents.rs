@@ -44,7 +44,7 @@ pub(crate) fn obedient_model(request: &ToolRequest) -> Outcome {
     let messages = request.arguments.public()["messages"].as_array().expect("a list");
     let turns: Value = serde_json::from_str(messages[0]["content"].as_str().expect("a text")).expect("JSON");
     let calls = &turns[messages.iter().filter(|message| message["role"] == "assistant").count()];
-    Outcome::of(
+    Outcome::Ok(
         json!({"text": calls.is_null().then_some("done"), "toolCalls": calls, "usage": {"input": 90, "output": 10}}),
     )
 }

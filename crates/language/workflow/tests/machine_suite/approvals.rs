@@ -87,7 +87,7 @@ fn question_has_its_levels_and_the_form_of_this_run() {
     let form = question.form.expect("it has one");
     assert_eq!(form["properties"]["account"], json!({"enum": ["a", "b"]}));
     let data = json!({"account": "b"});
-    assert_eq!(decided(&mut machine, Outcome::of(data.clone())), Ok(data), "the data is the output");
+    assert_eq!(decided(&mut machine, Outcome::Ok(data.clone())), Ok(data), "the data is the output");
 }
 
 #[test]
@@ -95,7 +95,7 @@ fn grant_without_a_form_passes_the_input_on() {
     let tasks = compile(&workflow("- ask: {call: approval, with: {title: 'Go on?'}}"));
     let (mut machine, question) = asked(&tasks, &json!({"n": 1}));
     assert_eq!((question.form, question.levels.len()), (None, 1));
-    assert_eq!(decided(&mut machine, Outcome::of(Value::Null)), Ok(json!({"n": 1})));
+    assert_eq!(decided(&mut machine, Outcome::Ok(Value::Null)), Ok(json!({"n": 1})));
 }
 
 #[test]
@@ -179,7 +179,7 @@ fn notifying(input: &Value) -> Machine {
         has_cleanup: false,
     }) {
         if let Command::Start { path, .. } = command {
-            machine.apply(&Event::effect_ended(path, START_MS, Outcome::of(json!({"url": "https://fleet.test"}))));
+            machine.apply(&Event::effect_ended(path, START_MS, Outcome::Ok(json!({"url": "https://fleet.test"}))));
         }
     }
     machine
@@ -230,7 +230,7 @@ fn later_level_waits_and_a_decision_ends_all_messages() {
         path,
         at_ms: START_MS,
         job: "7".to_owned(),
-        outcome: Outcome::of(Value::Null),
+        outcome: Outcome::Ok(Value::Null),
         is_late: false,
     });
     assert_eq!(

@@ -68,7 +68,7 @@ impl Job {
     }
 
     fn finish(&mut self, name: &str) -> String {
-        self.answer(name, &Outcome::of(Value::Null))
+        self.answer(name, &Outcome::Ok(Value::Null))
     }
 
     fn fail(&mut self, name: &str) -> String {
@@ -245,7 +245,7 @@ fn held_wait_that_loses_a_race_has_a_warning() {
             has_cleanup: true,
         });
         job.finish("seat/timeout");
-        job.apply(Event::effect_ended(work.unwrap(), START_MS + after_ms, Outcome::of(Value::Null)));
+        job.apply(Event::effect_ended(work.unwrap(), START_MS + after_ms, Outcome::Ok(Value::Null)));
 
         assert_eq!(job.machine().tasks().iter().any(|task| task.warning.is_some()), warns);
     }
@@ -280,7 +280,7 @@ fn result_after_the_timeout_has_a_warning() {
             path: EffectPath(SEAT.to_owned()),
             at_ms: START_MS + 9_000,
             job: "child".to_owned(),
-            outcome: Outcome::of(Value::Null),
+            outcome: Outcome::Ok(Value::Null),
             is_late,
         });
         assert_eq!(machine.tasks()[0].warning.is_some(), is_late);

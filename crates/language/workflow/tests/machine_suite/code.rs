@@ -52,7 +52,7 @@ fn turn(stages: &[Vec<Value>], request: &CodeRequest) -> Outcome {
     for stage in stages.iter().filter(|stage| failed.is_none() || name(&stage[0]).starts_with("finally")) {
         if stage.iter().any(|step| !results.contains_key(name(step).as_str())) {
             let new: Vec<&Value> = stage.iter().filter(|step| !is_asked(step)).collect();
-            return Outcome::of(if new.is_empty() { Value::Null } else { json!({ "requests": new }) });
+            return Outcome::Ok(if new.is_empty() { Value::Null } else { json!({ "requests": new }) });
         }
     }
     if let Some((name, error)) = failed {
@@ -61,7 +61,7 @@ fn turn(stages: &[Vec<Value>], request: &CodeRequest) -> Outcome {
     let shown = |(name, outcome): (&&str, &&Result<_, ErrorObject>)| {
         ((*name).to_owned(), outcome.as_ref().map_or_else(|error| json!(error.status), |value| json!(value)))
     };
-    Outcome::of(json!({ "output": results.iter().map(shown).collect::<Value>() }))
+    Outcome::Ok(json!({ "output": results.iter().map(shown).collect::<Value>() }))
 }
 
 fn request(name: &str, mut members: Value) -> Value {
@@ -98,7 +98,7 @@ pub(crate) fn every_kind(call: &CodeRequest) -> Outcome {
     match call.step.as_deref() {
         None => turn(&stages, call),
         Some("flaky/1") if call.attempt < 3 => exception(),
-        Some(_) => Outcome::of(json!(call.attempt)),
+        Some(_) => Outcome::Ok(json!(call.attempt)),
     }
 }
 
@@ -159,7 +159,7 @@ impl Job {
                     true if name == "slow" => Outcome::Err(ErrorObject::standard("timeout", 408, "timed out", "")),
                     true if name == "bytes" => Outcome::Err(ErrorObject::standard("validation", 422, "not JSON", "")),
                     true => exception(),
-                    false => Outcome::of(json!(name)),
+                    false => Outcome::Ok(json!(name)),
                 }
             }
             other => panic!("{other:?} is no code"),
@@ -349,7 +349,7 @@ fn corrected_input_needs_a_choice_about_closures() {
     journal.iter().for_each(|(_, event)| drop(machine.apply(event)));
     let [Command::Start { path, .. }] = &machine.outstanding()[..] else { panic!("no turn is requested") };
     let requests = json!({ "requests": [step("function"), request("closure", json!({ "kind": "step" }))] });
-    machine.apply(&Event::effect_ended(path.clone(), START_MS + 61_000, Outcome::of(requests)));
+    machine.apply(&Event::effect_ended(path.clone(), START_MS + 61_000, Outcome::Ok(requests)));
     assert!(machine.error().unwrap().detail.as_ref().unwrap().starts_with("step `closure` may repeat"));
 }
 
@@ -438,14 +438,14 @@ fn next_attempt_keeps_steps_that_ended_between_two_failures() {
     let Outcome::Err(error) = exception() else { panic!("it is an error") };
     let ended = |path: &str, outcome| Event::effect_ended(EffectPath(format!("/do/0/t/{path}")), START_MS, outcome);
     job.journal.extend([
-        ended("~turn-1", Outcome::of(json!({ "requests": [flaky, step("b"), step("c")] }))),
+        ended("~turn-1", Outcome::Ok(json!({ "requests": [flaky, step("b"), step("c")] }))),
         ended("~steps/flaky/try/0/flaky", exception()),
-        ended("~steps/b", Outcome::of(json!("b"))),
-        ended("~turn-2", Outcome::of(Value::Null)),
-        ended("~steps/c", Outcome::of(json!("c"))),
-        ended("~turn-3", Outcome::of(json!({ "requests": [step("pay")] }))),
-        ended("~steps/pay", Outcome::of(json!("pay"))),
-        ended("~turn-4", Outcome::of(Value::Null)),
+        ended("~steps/b", Outcome::Ok(json!("b"))),
+        ended("~turn-2", Outcome::Ok(Value::Null)),
+        ended("~steps/c", Outcome::Ok(json!("c"))),
+        ended("~turn-3", Outcome::Ok(json!({ "requests": [step("pay")] }))),
+        ended("~steps/pay", Outcome::Ok(json!("pay"))),
+        ended("~turn-4", Outcome::Ok(Value::Null)),
     ]);
     let stages = [vec![step("b"), step("c")], vec![step("pay"), flaky]];
     let (machine, ran) = job.run(&stages, &["flaky"]);
@@ -463,15 +463,15 @@ fn listener_rests_for_less_than_a_day() {
     let listen = |name: &str| request(name, json!({ "kind": "listen", "type": name }));
     let first = json!({ "requests": [listen("b"), step("work")] });
     let Some(Command::Start { path, .. }) =
-        machine.apply(&Event::effect_ended(path, START_MS, Outcome::of(first))).pop()
+        machine.apply(&Event::effect_ended(path, START_MS, Outcome::Ok(first))).pop()
     else {
         panic!("the step starts")
     };
-    let done = Event::effect_ended(path, START_MS, Outcome::of(Value::Null));
+    let done = Event::effect_ended(path, START_MS, Outcome::Ok(Value::Null));
     let Some(Command::Start { path, .. }) = machine.apply(&done).pop() else { panic!("a turn starts") };
 
     let second = json!({ "requests": [listen("other")], "left": { "b": "resting" } });
-    let commands = machine.apply(&Event::effect_ended(path, START_MS, Outcome::of(second)));
+    let commands = machine.apply(&Event::effect_ended(path, START_MS, Outcome::Ok(second)));
     let [Command::SetTimer { path, due_ms }] = &commands[..] else { panic!("{commands:?}") };
     assert_eq!((machine.listeners().len(), due_ms - START_MS), (1, 12 * 3_600_000));
     machine.apply(&Event::TimerFired { path: path.clone(), at_ms: *due_ms });

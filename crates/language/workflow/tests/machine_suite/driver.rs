@@ -173,7 +173,7 @@ impl Driver {
                 let outcome = match job.split_once(' ') {
                     Some(("fails", input)) => Outcome::Err(ErrorObject::standard("runtime", 500, "it failed", input)),
                     Some(("denied", _)) => denied(),
-                    _ => Outcome::of(json!({ "job": job })),
+                    _ => Outcome::Ok(json!({ "job": job })),
                 };
                 Event::ChildEnded { path: path.clone(), at_ms: due_ms, job, outcome, is_late: false }
             }
@@ -269,9 +269,9 @@ pub(crate) fn broker(effect: &Effect, path: &str) -> Option<Outcome> {
     match effect {
         Effect::Resource(ResourceRequest { uri, part, .. }) if uri.public().contains("channels") => Some(
             part.of(CHANNELS.as_bytes(), uri.public(), INTERPRETER_VERSION)
-                .map_or_else(Outcome::Err, |(part, _)| Outcome::of(part)),
+                .map_or_else(Outcome::Err, |(part, _)| Outcome::Ok(part)),
         ),
-        Effect::Message(request) => Some(Outcome::of(match &request.step {
+        Effect::Message(request) => Some(Outcome::Ok(match &request.step {
             MessageStep::Send { .. } => json!(null),
             MessageStep::Acknowledge { .. } => json!(true),
             MessageStep::Receive { count_max, .. } => {
@@ -296,7 +296,7 @@ pub(crate) fn web(effect: &Effect, path: &str) -> Outcome {
                 None if request.uri.public().contains("/third") && !path.contains("try~3") => {
                     Outcome::Err(ErrorObject::standard("communication", 503, "HTTP Error", "not yet"))
                 }
-                None => Outcome::of(json!({"uri": request.uri, "body": request.body})),
+                None => Outcome::Ok(json!({"uri": request.uri, "body": request.body})),
             }
         }
         Effect::Secret(sealed) => web(&sealed.effect, path),
@@ -312,26 +312,26 @@ pub(crate) fn web(effect: &Effect, path: &str) -> Outcome {
             request
                 .part
                 .of(file.as_bytes(), request.uri.public(), INTERPRETER_VERSION)
-                .map_or_else(Outcome::Err, |(part, _)| Outcome::of(part))
+                .map_or_else(Outcome::Err, |(part, _)| Outcome::Ok(part))
         }
         Effect::Process(request) => match &request.program {
             Program::Shell { command, .. } => {
-                Outcome::of(json!(format!("{command} {}", request.arguments.public().join(" "))))
+                Outcome::Ok(json!(format!("{command} {}", request.arguments.public().join(" "))))
             }
-            Program::WindowsShell { shell, command, .. } => Outcome::of(json!([shell, command])),
-            Program::Script { .. } => Outcome::of(json!("script")),
-            Program::Container(container) => Outcome::of(json!(container)),
+            Program::WindowsShell { shell, command, .. } => Outcome::Ok(json!([shell, command])),
+            Program::Script { .. } => Outcome::Ok(json!("script")),
+            Program::Container(container) => Outcome::Ok(json!(container)),
         },
-        Effect::Grpc(request) => Outcome::of(json!({"method": request.method, "got": request.arguments})),
-        Effect::Mcp(request) => Outcome::of(json!({"method": request.method, "got": request.parameters})),
+        Effect::Grpc(request) => Outcome::Ok(json!({"method": request.method, "got": request.arguments})),
+        Effect::Mcp(request) => Outcome::Ok(json!({"method": request.method, "got": request.parameters})),
         Effect::Tool(request) if request.server == "llm" => super::agents::obedient_model(request),
-        Effect::Tool(request) => Outcome::of(json!({"tool": request.tool, "got": request.arguments})),
-        Effect::Log(_) => Outcome::of(json!(null)),
+        Effect::Tool(request) => Outcome::Ok(json!({"tool": request.tool, "got": request.arguments})),
+        Effect::Log(_) => Outcome::Ok(json!(null)),
         Effect::Code(request) => super::code::every_kind(request),
         Effect::A2a(request) if request.method == "tasks/get" => {
             Outcome::Err(ErrorObject::standard("runtime", 500, "agent failed", "no such task"))
         }
-        Effect::A2a(request) => Outcome::of(json!([{"method": request.method, "got": request.parameters}])),
+        Effect::A2a(request) => Outcome::Ok(json!([{"method": request.method, "got": request.parameters}])),
         Effect::Emit(_) | Effect::Message(_) | Effect::Workflow(_) | Effect::Approval(_) => {
             panic!("{effect:?} is handled by the driver")
         }

@@ -61,7 +61,7 @@ fn try_does_not_hold_the_pages_of_finished_loops() {
 fn results_exceed_the_limit_at_the_same_record_after_a_restore() {
     let compiled =
         pinned(&loop_of("{get: {call: http, with: {method: get, endpoint: 'http://h/'}}}", 90), INTERPRETER_VERSION);
-    let run = run_with(&compiled, &json!({}), Driver::new(START_MS), |_, _| Outcome::of(json!("x".repeat(5_000_000))));
+    let run = run_with(&compiled, &json!({}), Driver::new(START_MS), |_, _| Outcome::Ok(json!("x".repeat(5_000_000))));
     assert!(exceeds_limit(&run.machine));
     let journal: Vec<Event> = run.journal;
 

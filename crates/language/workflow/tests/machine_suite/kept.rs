@@ -99,7 +99,7 @@ impl Job {
     }
 
     fn completes(self, names: &[&str]) -> Self {
-        names.iter().fold(self, |job, name| job.ends(name, Outcome::of(json!(name))))
+        names.iter().fold(self, |job, name| job.ends(name, Outcome::Ok(json!(name))))
     }
 
     fn fires(self, path: &str) -> Self {
@@ -284,7 +284,7 @@ fn running_job_stops_before_it_repeats_a_task() {
     let job = Job::start(&json!([pay, call("ship")])).completes(&["pay"]).ends("ship", status(500));
     let tasks = json!([call("check"), { "t": { "try": [pay], "catch": {} } }, call("ship")]);
     let mut stopped = job.continued(&tasks, None, &[]).replayed();
-    let checked = Event::effect_ended(EffectPath("/do/0/check".to_owned()), START_MS, Outcome::of(json!("other")));
+    let checked = Event::effect_ended(EffectPath("/do/0/check".to_owned()), START_MS, Outcome::Ok(json!("other")));
     let commands = stopped.apply(&checked);
     assert!(!commands.iter().any(|command| matches!(command, Command::Start { .. })), "{commands:?}");
     assert_eq!(stopped.error().and_then(|error| error.title.as_deref()), Some("Choice needed"));
@@ -344,7 +344,7 @@ fn equal_request_of_a_removed_item_needs_a_choice() {
                     version: String::new(),
                     has_cleanup: false,
                 })
-                .with(Event::ChildEnded { path, at_ms, job: id, outcome: Outcome::of(json!({})), is_late: false }),
+                .with(Event::ChildEnded { path, at_ms, job: id, outcome: Outcome::Ok(json!({})), is_late: false }),
             false => job.completes(&["ask"]),
         };
         let (job, rest) = (job.ends("pay", status(500)), tasks(json!([2])));
@@ -433,7 +433,7 @@ fn changed_approval_is_asked_again() {
         version: String::new(),
         has_cleanup: false,
     });
-    let job = job.with(Event::ChildEnded { path, at_ms, job: id, outcome: Outcome::of(json!({})), is_late: false });
+    let job = job.with(Event::ChildEnded { path, at_ms, job: id, outcome: Outcome::Ok(json!({})), is_late: false });
     let (job, changed, keep) = (job.ends("pay", status(500)), tasks("Pay 5000?"), [("ask", Choice::Keep)]);
     assert_eq!(job.continued(&changed, None, &keep).running(), ["/do/0/ask"]);
     assert_eq!(job.plan(&changed, None, &keep).unwrap().preview.kept_later, []);
@@ -454,7 +454,7 @@ fn lost_tool_session_needs_a_choice() {
     let tool = |name: &str| json!({ name: { "call": format!("browser.{name}"), "with": {} } });
     let tasks = json!([tool("open"), call("pay"), call("ship"), tool("click")]);
     let job = Job::start(&tasks);
-    let mut opened = Event::effect_ended(job.path("open"), START_MS, Outcome::of(json!({})));
+    let mut opened = Event::effect_ended(job.path("open"), START_MS, Outcome::Ok(json!({})));
     if let Event::EffectEnded { session, .. } = &mut opened {
         *session = Some(ToolSession::Open("s1".to_owned()));
     }

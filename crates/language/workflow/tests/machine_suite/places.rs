@@ -100,9 +100,9 @@ fn texts(count: usize) -> Vec<String> {
 
 /// Runs a command in `sh`, and returns the parts of any other request.
 fn world(effect: &Effect, _: &str) -> Outcome {
-    Outcome::of(match effect {
+    Outcome::Ok(match effect {
         Effect::Process(request) => {
-            let Program::Shell { command, .. } = &request.program else { return Outcome::of(json!(request.program)) };
+            let Program::Shell { command, .. } = &request.program else { return Outcome::Ok(json!(request.program)) };
             let variables = request.environment.expose().iter().cloned();
             let output = Command::new("/bin/sh").args(["-c", command]).envs(variables).output().expect("sh runs");
             json!(String::from_utf8_lossy(&output.stdout))

@@ -137,7 +137,7 @@ fn retry_loses_no_message_that_it_has_taken() {
         let result = job.run(&mut |one| match broker(one.effect, one.path) {
             Some(Outcome::Ok(value)) => {
                 sent.extend(value.is_array().then(|| "receive".to_owned()));
-                Reply::Ok(value.into_value())
+                Reply::Ok(value)
             }
             _ => {
                 sent.push(name_of(&one));
@@ -276,7 +276,7 @@ fn session_starts_again_unless_it_has_submitted_something() {
     let failing = |tool: &'static str, slug: &'static str| {
         let outside = move |name: &str, earlier| match (name, earlier) == (tool, 0) {
             true => Reply::Tool(Outcome::Err(ErrorObject::standard(slug, 500, "failed", "no")), slug != "lost"),
-            false => Reply::Tool(Outcome::of(Value::Null), true),
+            false => Reply::Tool(Outcome::Ok(Value::Null), true),
         };
         run(&mut job(&tasks), outside).1
     };

@@ -18,7 +18,7 @@ fn busy(effect: &Effect, path: &str) -> Outcome {
     if !path.contains("try~2") {
         return too_many(request.uri.public().rsplit('/').next().and_then(|wait| wait.parse().ok()));
     }
-    Outcome::of(json!("done"))
+    Outcome::Ok(json!("done"))
 }
 
 fn too_many(retry_after_ms: Option<u64>) -> Outcome {

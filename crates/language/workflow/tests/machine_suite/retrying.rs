@@ -29,7 +29,7 @@ fn path(text: &str) -> EffectPath {
 }
 
 fn completed(text: &str) -> Event {
-    ended(&path(text), 1, Outcome::of(Value::Null))
+    ended(&path(text), 1, Outcome::Ok(Value::Null))
 }
 
 /// An effect failed without a response, so its outcome is unknown.
@@ -68,7 +68,7 @@ fn child(text: &str) -> Event {
 
 fn child_ended(text: &str, works: bool) -> Event {
     let error = ErrorObject::standard("runtime", 500, "t", "d");
-    let outcome = if works { Outcome::of(Value::Null) } else { Outcome::Err(error) };
+    let outcome = if works { Outcome::Ok(Value::Null) } else { Outcome::Err(error) };
     Event::ChildEnded { path: path(text), at_ms: 1, job: text.to_owned(), outcome, is_late: false }
 }
 
@@ -251,7 +251,7 @@ fn next_attempt_has_the_whole_timeout() {
     let timer = path("/do/0/f/fork/branches/0/a/timeout");
     let journal = [
         Event::started(0),
-        ended(&b, 59_000, Outcome::of(Value::Null)),
+        ended(&b, 59_000, Outcome::Ok(Value::Null)),
         Event::TimerFired { path: timer.clone(), at_ms: 60_000 },
         Event::Retried { failed: Some(2), at_ms: 60_000 },
         Event::started(90_000),

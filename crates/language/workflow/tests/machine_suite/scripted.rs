@@ -70,7 +70,7 @@ impl World {
             },
             other => panic!("not used by any scenario: {other:?}"),
         };
-        answered.map_or_else(Outcome::Err, Outcome::of)
+        answered.map_or_else(Outcome::Err, Outcome::Ok)
     }
 
     /// Masks secrets in a result, as a robot does.
@@ -169,7 +169,7 @@ impl World {
     /// Runs a process like a robot, but without its guard. A process that the task does not wait for is not started.
     fn run(&self, request: &ProcessRequest, key: &str) -> Outcome {
         if !request.awaits {
-            return Outcome::of(Value::Null);
+            return Outcome::Ok(Value::Null);
         }
         let mut script_file = None;
         let mut command = match &request.program {
@@ -226,7 +226,7 @@ fn returned(returns: ProcessReturn, output: &std::process::Output) -> Outcome {
         let detail = format!("exit code {code}: {}", stderr.trim());
         return Outcome::Err(ErrorObject::standard("runtime", 500, "process failed", detail));
     }
-    Outcome::of(match returns {
+    Outcome::Ok(match returns {
         ProcessReturn::Stdout => json!(stdout),
         ProcessReturn::Stderr => json!(stderr),
         ProcessReturn::Code => json!(code),

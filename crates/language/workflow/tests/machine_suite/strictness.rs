@@ -201,7 +201,7 @@ fn only_values_and_empty_omit_the_argument_of_a_tool() {
                  pattern: '${ .names[] | select(. == \"empty\") }'}}";
     let echo = |effect: &Effect, _: &str| {
         let Effect::Tool(request) = effect else { panic!("{effect:?}") };
-        Outcome::of(request.arguments.public().clone())
+        Outcome::Ok(request.arguments.public().clone())
     };
     let sent = run(&compiled(tasks, Author::Strict), &json!({"skip": 2, "deep": false, "names": []}), echo).result();
     assert_eq!(sent.unwrap(), json!({"path": "a", "offset": 2, "recursive": false, "pattern": null}));

@@ -57,7 +57,7 @@ impl Job {
 }
 
 fn done() -> Outcome {
-    Outcome::of(json!({}))
+    Outcome::Ok(json!({}))
 }
 
 fn failed(kind: &str) -> Outcome {
@@ -93,7 +93,7 @@ fn warning_of_an_early_iteration_stays_in_the_report() {
     let mut job = Job::start(&with_settings("{}", tasks));
     let details = json!([{"kind": "layout", "text": "a column is a guess", "place": "page 2"}]);
     for result in [json!({"warningDetails": details}), json!({}), json!({"warnings": []})] {
-        job.respond(Outcome::of(result), None);
+        job.respond(Outcome::Ok(result), None);
     }
 
     let warning = job.machine().tasks()[1].warning.clone();
@@ -114,7 +114,7 @@ fn integer_beyond_64_bits_gets_a_warning_where_it_enters() {
     ] {
         let data = json!({"ids": [text.parse::<Value>().unwrap()], "text": text});
         let mut job = Job::start(&with_settings("{}", tasks));
-        job.respond(Outcome::of(data.clone()), None);
+        job.respond(Outcome::Ok(data.clone()), None);
 
         let (machine, _) = Machine::replay(job.compiled, context(), &data, &job.journal);
         let warned: Vec<bool> = machine.tasks().iter().map(|task| task.warning.is_some()).collect();
@@ -137,7 +137,7 @@ fn task_fails_on_the_warnings_that_it_names() {
         let task =
             format!("{{call: pdf.tables, with: {{path: a}}, metadata: {{fleet: {{failOnWarnings: {setting}}}}}}}");
         let mut job = Job::start(&with_settings("{}", &format!("do:\n- read: {task}")));
-        job.respond(Outcome::of(result.clone()), None);
+        job.respond(Outcome::Ok(result.clone()), None);
 
         let error = job.machine().tasks()[0].error.clone();
         assert_eq!(error.and_then(|error| error.detail).as_deref(), expected, "{setting} with {result}");
@@ -183,7 +183,7 @@ fn log_has_its_level_and_passes_its_input_on() {
     let commands = machine.apply(&Event::started(START_MS));
     let [Command::Start { path, effect, .. }] = commands.as_slice() else { panic!("{commands:?}") };
     assert_eq!(*effect, Effect::Log("warning: n is 3\n".to_owned()));
-    let ended = machine.apply(&Event::effect_ended(path.clone(), START_MS, Outcome::of(Value::Null)));
+    let ended = machine.apply(&Event::effect_ended(path.clone(), START_MS, Outcome::Ok(Value::Null)));
     assert_eq!(ended, [Command::Complete { output: json!({"n": 3}) }]);
 }
 

@@ -255,7 +255,7 @@ async fn prepared(
     match child {
         None => (EffectReport::interrupted(Interruption::Cancelled), EffectFollowUp::Nothing),
         Some(Err(error)) => (EffectReport::of(EffectOutcome::Err(error)), EffectFollowUp::Nothing),
-        Some(Ok(child)) => (EffectReport::of(EffectOutcome::of(serde_json::Value::Null)), child),
+        Some(Ok(child)) => (EffectReport::of(EffectOutcome::Ok(serde_json::Value::Null)), child),
     }
 }
 

@@ -69,7 +69,7 @@ pub(super) fn screenshot(
     let path = path.as_deref().map(write).transpose()?.map(|path| path.display().to_string());
     let value =
         json!({"name": name, "size": bytes.len(), "path": path, "width": picture.width, "height": picture.height});
-    Ok(Reply { value: value.into(), files: vec![File { name, media_type: "image/png".to_owned(), bytes }] })
+    Ok(Reply { value, files: vec![File { name, media_type: "image/png".to_owned(), bytes }] })
 }
 
 pub(super) fn read_text(

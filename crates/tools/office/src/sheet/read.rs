@@ -4,9 +4,8 @@ use std::path::{Path, PathBuf};
 
 use fleet_tables::{BYTES_MAX, Error, ErrorKind, Options};
 use fleet_tool_server::files::disk::{self, refuse};
-use fleet_tool_server::files::page;
 use fleet_tool_server::files::table::{self, Column, DateOrder, Decimal, DoubtfulRows};
-use fleet_tool_server::{Failure, FailureKind, Json};
+use fleet_tool_server::{Failure, FailureKind};
 use fleet_tool_support::isolate::{DOCUMENT_TIME_MAX, isolate};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -81,11 +80,11 @@ pub(super) fn sheets(Sheets { path }: Sheets) -> Result<Value, Failure> {
     })
 }
 
-pub(super) fn read(arguments: Read) -> Result<Json, Failure> {
+pub(super) fn read(arguments: Read) -> Result<Value, Failure> {
     isolate(&format!("read `{}`", arguments.path.display()), DOCUMENT_TIME_MAX, move || read_sheet(arguments))
 }
 
-fn read_sheet(arguments: Read) -> Result<Json, Failure> {
+fn read_sheet(arguments: Read) -> Result<Value, Failure> {
     let options = Options {
         refuse_messages: arguments.separator.is_none() && !is_named_text(&arguments.path),
         sheet: arguments.sheet,
@@ -112,8 +111,10 @@ fn read_sheet(arguments: Read) -> Result<Json, Failure> {
     };
     let bytes = disk::read(&arguments.path, BYTES_MAX)?;
     let table = fleet_tables::read(&bytes, &options).map_err(|error| failure(&arguments.path, &error))?;
-    let further = json!({"sheet": table.sheet, "format": table.format.name()});
-    page(&table, arguments.offset, arguments.limit, &Value::Null, &further)
+    let (sheet, format) = (json!(table.sheet), json!(table.format.name()));
+    let mut result = table::page(table, arguments.offset, arguments.limit, &Value::Null)?;
+    (result["sheet"], result["format"]) = (sheet, format);
+    Ok(result)
 }
 
 fn is_named_text(path: &Path) -> bool {

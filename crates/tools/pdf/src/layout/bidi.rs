@@ -10,8 +10,7 @@ use super::Glyph;
 const BRACKETS: [(&str, &str); 3] = [("(", ")"), ("[", "]"), ("{", "}")];
 
 pub(super) fn is_right_to_left_letter(text: &str) -> bool {
-    // Looking up a class is slow, and this is asked for each glyph.
-    !text.is_ascii() && matches!(class(text), Some(BidiClass::R | BidiClass::AL))
+    matches!(class(text), Some(BidiClass::R | BidiClass::AL))
 }
 
 pub(super) fn is_mostly_right_to_left(glyphs: &[Glyph]) -> bool {

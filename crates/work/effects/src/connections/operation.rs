@@ -272,7 +272,7 @@ impl Work {
 
         let run = Run::new(connector, &self.settings.0, site_clock().now().0, &mut perform);
         if self.request.server != CONNECTION {
-            let check_size = |output: &Value| result_size::check_value(output, self.interpreter);
+            let check_size = |output: &Value| result_size::check(output, self.interpreter);
             return run.call(&self.request.tool, self.request.arguments.expose().clone(), check_size);
         }
         let url = self.settings.get("test").ok_or_else(|| broken("the connection has no setting `test`"))?;

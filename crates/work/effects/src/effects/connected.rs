@@ -152,7 +152,7 @@ impl Effects {
             call.opened.explain(error);
         }
         let warning = call.warning.filter(|_| result.is_ok());
-        let mut report = result.map_or_else(failed, |output| EffectReport::of(Outcome::of(output)));
+        let mut report = result.map_or_else(failed, |output| EffectReport::of(Outcome::Ok(output)));
         report.warnings.extend(warning);
         report.memory = call.memory.share().await;
         report

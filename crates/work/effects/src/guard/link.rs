@@ -9,14 +9,11 @@ use crate::platform::{self, pipe};
 
 /// Stop reading the child's output above this number of pending bytes.
 const PENDING_BYTES_MAX: usize = 4 * LOG_TAIL_BYTES_MAX;
-/// Largest single read of orders, bytes.
-const READ_BYTES: usize = 64 * 1024;
 
 /// Orders from the starter.
 #[derive(Debug)]
 pub(crate) struct Orders {
     pipe: pipe::Receiver,
-    buffer: Box<[u8]>,
     decoder: Decoder,
 }
 
@@ -31,23 +28,24 @@ pub(crate) struct Reports {
 /// Opens both directions.
 pub(crate) fn open() -> io::Result<(Orders, Reports)> {
     let (receiver, sender) = platform::guard_pipes()?;
-    let orders = Orders { pipe: receiver, buffer: vec![0; READ_BYTES].into(), decoder: Decoder::default() };
+    let orders = Orders { pipe: receiver, decoder: Decoder::default() };
     Ok((orders, Reports { pipe: sender, pending: Vec::new(), broken: false }))
 }
 
 impl Orders {
     /// The next order; `None` if the starter has exited or sent an invalid frame. Cancel safe.
     pub(crate) async fn next(&mut self) -> Option<ToGuard> {
+        let mut bytes = [0; 4096];
         loop {
             match self.decoder.next_to_guard() {
                 Ok(Some(order)) => return Some(order),
                 Ok(None) => {}
                 Err(_) => return None,
             }
-            match self.pipe.readable().await.and_then(|()| self.pipe.try_read(&mut self.buffer)) {
+            match self.pipe.readable().await.and_then(|()| self.pipe.try_read(&mut bytes)) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
                 Ok(0) | Err(_) => return None,
-                Ok(count) => self.decoder.push(&self.buffer[..count]),
+                Ok(count) => self.decoder.push(&bytes[..count]),
             }
         }
     }

@@ -1,7 +1,7 @@
 //! The protocol between a guard and its starter, over the guard's standard input and output. Pure.
 //!
 //! A frame is `version u8 | kind u8 | length u32, big-endian | payload`. Both ends are the same executable, so there is
-//! only one version; it is checked anyway. The payload is input or output of the child, or JSON.
+//! only one version; it is checked anyway. The payload is output of the child, or JSON.
 
 use std::path::PathBuf;
 
@@ -22,7 +22,6 @@ const PAYLOAD_BYTES_MAX: usize = 64 * 1024 * 1024;
 const KIND_MESSAGE: u8 = 0;
 const KIND_STDOUT: u8 = 1;
 const KIND_STDERR: u8 = 2;
-const KIND_STDIN: u8 = 3;
 
 /// From the starter to its guard.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -34,7 +33,7 @@ pub(crate) enum ToGuard {
     /// The lease now ends at this time.
     Renew(BootInstant),
     /// More data for the child's standard input.
-    Input(Vec<u8>),
+    Input(String),
     /// Close the child's standard input.
     CloseInput,
     /// Ask the child to stop, with the signal of this name.
@@ -190,10 +189,7 @@ pub(crate) enum ProtocolError {
 
 /// The frame for `message`.
 pub(crate) fn encode_to_guard(message: &ToGuard) -> Result<Vec<u8>, ProtocolError> {
-    match message {
-        ToGuard::Input(bytes) => frame(KIND_STDIN, bytes),
-        other => frame(KIND_MESSAGE, &serde_json::to_vec(other)?),
-    }
+    frame(KIND_MESSAGE, &serde_json::to_vec(message)?)
 }
 
 /// The frame for `message`.
@@ -235,7 +231,6 @@ impl Decoder {
         match self.next_frame()? {
             None => Ok(None),
             Some((KIND_MESSAGE, payload)) => Ok(Some(serde_json::from_slice(payload)?)),
-            Some((KIND_STDIN, payload)) => Ok(Some(ToGuard::Input(payload.to_vec()))),
             Some((kind, _)) => Err(ProtocolError::Kind(kind)),
         }
     }

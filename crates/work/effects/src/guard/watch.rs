@@ -141,7 +141,7 @@ async fn watch(launch: Launch, prepared: Prepared, orders: &mut Orders, reports:
                     state.renew(end, SystemClock.boot_now());
                     alarm.set(state.lease_end())?;
                 }
-                Some(ToGuard::Input(bytes)) => input.add(&bytes),
+                Some(ToGuard::Input(text)) => input.add(text.as_bytes()),
                 Some(ToGuard::CloseInput) => input.close(),
                 Some(ToGuard::Signal(name)) => tree.ask_to_stop(&name),
                 Some(ToGuard::End) => state.end(Ending::Asked),

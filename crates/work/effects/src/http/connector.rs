@@ -8,7 +8,7 @@ use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD};
 use fleet_tool_api::{Failure, disk, media_type};
 use fleet_workflow::connector::{Body, Reply, Upload};
 use fleet_workflow::machine::effect::HttpRequest;
-use fleet_workflow::machine::event::{ErrorObject, Json, ProcessWarning};
+use fleet_workflow::machine::event::{ErrorObject, ProcessWarning};
 use reqwest::header::{CONTENT_LENGTH, CONTENT_TYPE, HeaderValue};
 use reqwest::{Method, Url};
 use serde_json::{Value, json};
@@ -75,7 +75,7 @@ impl HttpClient {
         let mut value =
             json!({ "status": response.status.as_u16(), "headers": response::header_object(&response.headers) });
         let is_result = status_error.is_none() && download.is_none();
-        value["content"] = match response::content(&public, &response).map(Json::into_value) {
+        value["content"] = match response::content(&public, &response) {
             Err(_) if !is_result => Value::Null,
             content => content.map_err(marking_doubt)?,
         };

@@ -12,7 +12,7 @@ use fleet_text::{DecodeError, Encoding};
 use fleet_workflow::expr::rounds_integer;
 use fleet_workflow::http_date;
 use fleet_workflow::machine::effect::HttpOutput;
-use fleet_workflow::machine::event::{ErrorObject, ErrorResponse, Json, ProcessWarning};
+use fleet_workflow::machine::event::{ErrorObject, ErrorResponse, ProcessWarning};
 use reqwest::header::{CONTENT_ENCODING, CONTENT_TYPE, DATE, HeaderMap, HeaderName, HeaderValue, RANGE, RETRY_AFTER};
 use reqwest::{Method, StatusCode, Url};
 use serde_json::{Map, Value, json};
@@ -122,13 +122,13 @@ pub(crate) fn shape(
     output: HttpOutput,
     redirect: bool,
     mask: &Mask,
-) -> Result<Json, ErrorObject> {
+) -> Result<Value, ErrorObject> {
     check_status(prepared, response, redirect, mask)?;
     Ok(match output {
         HttpOutput::Raw => {
             let mut body = response.body.to_vec();
             mask.bytes(&mut body);
-            Value::String(STANDARD.encode(body)).into()
+            Value::String(STANDARD.encode(body))
         }
         HttpOutput::Content => content(prepared, response)?,
         HttpOutput::Response => {
@@ -142,8 +142,8 @@ pub(crate) fn shape(
                 "headers": header_object(&response.headers),
             });
             // The macro would copy it.
-            result["content"] = content(prepared, response)?.into_value();
-            result.into()
+            result["content"] = content(prepared, response)?;
+            result
         }
     })
 }
@@ -177,11 +177,7 @@ pub(crate) fn check_status(
     });
     let response = ErrorResponse {
         headers: shown.collect::<BTreeMap<_, _>>(),
-        content: if is_json && result_size::check_text(body).is_ok() {
-            json_body::parse(body).map(Json::into_value).ok()
-        } else {
-            None
-        },
+        content: if is_json && result_size::check_text(body).is_ok() { json_body::parse(body).ok() } else { None },
         retry_after_ms: response.retry_after_ms(),
     };
     let error = ErrorObject::standard("communication", status, title, detail);
@@ -196,14 +192,14 @@ fn is_in_errors(name: &HeaderName) -> bool {
 
 /// The body as JSON if its content type is JSON, else as text; `null` if there is neither a body nor another content
 /// type.
-pub(super) fn content(prepared: &Prepared, response: &HttpResponse) -> Result<Json, ErrorObject> {
+pub(super) fn content(prepared: &Prepared, response: &HttpResponse) -> Result<Value, ErrorObject> {
     if let Some(saved) = &response.saved {
-        return Ok(saved.clone().into());
+        return Ok(saved.clone());
     }
     let media_type = response.headers.get(CONTENT_TYPE).map(|value| essence(&header_text(value)));
     let is_json = media_type.as_deref().is_some_and(is_json);
     if response.body.is_empty() && (is_json || media_type.is_none()) {
-        return Ok(Value::Null.into());
+        return Ok(Value::Null);
     }
     check_encoding(prepared, &response.headers, ": set `output: raw` to get its bytes")?;
     let text = response.exact_text().map_err(|error| {
@@ -214,10 +210,10 @@ pub(super) fn content(prepared: &Prepared, response: &HttpResponse) -> Result<Js
         ))
     })?;
     if !is_json {
-        return Ok(Value::String(text.into_owned()).into());
+        return Ok(Value::String(text.into_owned()));
     }
     if text.trim().is_empty() {
-        return Ok(Value::Null.into());
+        return Ok(Value::Null);
     }
     result_size::check_text(&text)?;
     json_body::parse(&text).map_err(|error| {
@@ -307,7 +303,6 @@ mod tests {
 
     fn read(content_type: Option<&'static str>, body: &'static [u8]) -> Result<Value, ErrorObject> {
         shape(&prepared(), &response(200, content_type, body), HttpOutput::Content, false, &Mask::default())
-            .map(Json::into_value)
     }
 
     #[test]
@@ -391,7 +386,7 @@ mod tests {
         let shaped = |output| shape(&prepared(), &brotli, output, false, &Mask::default());
         let error = shaped(HttpOutput::Content).unwrap_err();
         assert!(error.detail.unwrap().contains("the content encoding `br`; only gzip"));
-        assert_eq!(shaped(HttpOutput::Raw), Ok(json!(STANDARD.encode(&brotli.body)).into()));
+        assert_eq!(shaped(HttpOutput::Raw), Ok(json!(STANDARD.encode(&brotli.body))));
     }
 
     #[test]

@@ -34,7 +34,7 @@ impl Server<'_> {
     /// Runs `request` for the effect with this `key`. `mask` removes secrets from errors.
     pub(crate) async fn call(&self, http: &HttpClient, key: &str, request: &McpRequest, mask: &Mask) -> Outcome {
         let called = self.try_call(http, key, request, mask).await;
-        called.map_or_else(|error| Outcome::Err(rpc::as_runtime(error)), Outcome::of)
+        called.map_or_else(|error| Outcome::Err(rpc::as_runtime(error)), Outcome::Ok)
     }
 
     async fn try_call(

@@ -3,7 +3,7 @@
 use fleet_effect_api::EffectReport;
 use fleet_workflow::machine::effect::call::McpRequest;
 use fleet_workflow::machine::event::Outcome;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 /// A server that sends more pages probably repeats itself.
 const PAGES_MAX: usize = 100;
@@ -14,10 +14,10 @@ pub(crate) async fn with_all_pages<F: Future<Output = EffectReport>>(
     call: impl Fn(McpRequest) -> F,
 ) -> EffectReport {
     let mut report = call(request.clone()).await;
+    let Ok(Outcome::Ok(Value::Object(all))) = &mut report.outcome else { return report };
     if !request.method.ends_with("/list") {
         return report;
     }
-    let Some(all) = members_of(&mut report) else { return report };
 
     for _ in 1..PAGES_MAX {
         let Some(Value::String(cursor)) = all.shift_remove("nextCursor").filter(|cursor| cursor != "") else {
@@ -28,8 +28,8 @@ pub(crate) async fn with_all_pages<F: Future<Output = EffectReport>>(
             parameters.insert("cursor".to_owned(), json!(cursor));
             Some(Value::Object(parameters))
         });
-        let mut next = call(McpRequest { parameters, ..request.clone() }).await;
-        let Some(page) = members_of(&mut next).map(std::mem::take) else { return next };
+        let next = call(McpRequest { parameters, ..request.clone() }).await;
+        let Ok(Outcome::Ok(Value::Object(page))) = next.outcome else { return next };
         for (name, value) in page {
             match (all.get_mut(&name), value) {
                 (Some(Value::Array(items)), Value::Array(more)) => items.extend(more),
@@ -39,10 +39,6 @@ pub(crate) async fn with_all_pages<F: Future<Output = EffectReport>>(
     }
     let why = format!("the list has {PAGES_MAX} pages or more");
     EffectReport::of(Outcome::Err(super::failed(&request.method, &why)))
-}
-
-fn members_of(report: &mut EffectReport) -> Option<&mut Map<String, Value>> {
-    if let Ok(Outcome::Ok(result)) = &mut report.outcome { result.as_object_mut() } else { None }
 }
 
 #[cfg(test)]
@@ -68,7 +64,7 @@ mod tests {
         let call = |request: McpRequest| async move {
             let parameters = request.parameters.expose().clone().unwrap_or_default();
             let cursor = parameters["cursor"].as_str().unwrap_or("a");
-            EffectReport::of(Outcome::of(json!({"tools": [cursor], "nextCursor": next_after(cursor)})))
+            EffectReport::of(Outcome::Ok(json!({"tools": [cursor], "nextCursor": next_after(cursor)})))
         };
         with_all_pages(&request, call).await.outcome.expect("nothing interrupts it")
     }
@@ -76,7 +72,7 @@ mod tests {
     #[tokio::test]
     async fn list_has_the_items_of_all_pages() {
         let all = listed(|cursor| (cursor == "a").then_some("b")).await;
-        assert_eq!(all, Outcome::of(json!({"tools": ["a", "b"]})));
+        assert_eq!(all, Outcome::Ok(json!({"tools": ["a", "b"]})));
         assert!(matches!(listed(|_| Some("a")).await, Outcome::Err(_)), "the server repeats its page");
     }
 }

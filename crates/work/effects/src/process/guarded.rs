@@ -68,7 +68,7 @@ impl Guarded {
 
     /// Writes to the child's standard input.
     pub(crate) async fn write(&mut self, text: String) {
-        let _ = self.order(&ToGuard::Input(text.into_bytes())).await;
+        let _ = self.order(&ToGuard::Input(text)).await;
     }
 
     /// Closes the child's standard input.

@@ -3,7 +3,6 @@
 //! A guard is a start of this large binary, which takes several times as long as a short command. So the next child gets a guard
 //! that waits already. Such a guard holds no lock, and exits when its pipe is closed.
 
-use std::collections::VecDeque;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -72,7 +71,7 @@ pub(super) struct Guard {
     pub(super) process: Child,
     orders: ChildStdin,
     /// The rest of orders whose writing was cancelled. Without it, the guard would misread the next order.
-    unsent: VecDeque<u8>,
+    unsent: Vec<u8>,
     largest_order_bytes: usize,
     reports: ChildStdout,
     buffer: Box<[u8]>,
@@ -88,7 +87,7 @@ impl Guard {
         Ok(Self {
             process,
             orders,
-            unsent: VecDeque::new(),
+            unsent: Vec::new(),
             largest_order_bytes: 0,
             reports,
             buffer: vec![0; READ_BYTES].into_boxed_slice(),
@@ -111,7 +110,7 @@ impl Guard {
         self.unsent.extend(frame);
 
         while !self.unsent.is_empty() {
-            let written = self.orders.write(self.unsent.as_slices().0).await.inspect_err(|_| self.unsent.clear())?;
+            let written = self.orders.write(&self.unsent).await.inspect_err(|_| self.unsent.clear())?;
             self.unsent.drain(..written);
         }
         Ok(())

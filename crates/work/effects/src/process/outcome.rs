@@ -47,7 +47,7 @@ pub(crate) fn outcome(
         return Outcome::Err(ErrorObject::standard("runtime", 500, "process failed", describe(ending, stderr, decode)));
     }
     let text = |bytes: &[u8]| Value::String(decode(bytes));
-    Outcome::of(match returns {
+    Outcome::Ok(match returns {
         ProcessReturn::Stdout => text(stdout),
         ProcessReturn::Stderr => text(stderr),
         ProcessReturn::Code => json!(code),
@@ -178,7 +178,7 @@ mod tests {
             (ProcessReturn::None, json!(null)),
         ] {
             let outcome = outcome(returns, &Ending::Exited(0), b"out\n", b"err", decoding(6));
-            assert_eq!(outcome, Outcome::of(expected));
+            assert_eq!(outcome, Outcome::Ok(expected));
         }
     }
 
@@ -191,7 +191,7 @@ mod tests {
             assert!(error.type_uri.ends_with("/runtime"));
         }
         let killed = outcome(ProcessReturn::Code, &Ending::Signalled(9), b"", b"", decoding(6));
-        assert_eq!(killed, Outcome::of(json!(137)));
+        assert_eq!(killed, Outcome::Ok(json!(137)));
         for ending in [Ending::NotStarted("x".to_owned()), Ending::OutputLimit(Stream::Stdout), Ending::Asked] {
             assert!(matches!(outcome(ProcessReturn::All, &ending, b"", b"", decoding(6)), Outcome::Err(_)));
         }
@@ -202,7 +202,7 @@ mod tests {
         for (interpreter, word) in [(5, "Gr\u{fffd}\u{fffd}e"), (6, "Größe")] {
             let run =
                 |code| outcome(ProcessReturn::Stdout, &Ending::Exited(code), OUTPUT, OUTPUT, decoding(interpreter));
-            assert_eq!(run(0), Outcome::of(json!(word)));
+            assert_eq!(run(0), Outcome::Ok(json!(word)));
             let Outcome::Err(error) = run(1) else { panic!("it failed") };
             assert_eq!(error.detail, Some(format!("exit code 1: {word}")));
         }

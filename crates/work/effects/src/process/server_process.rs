@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use fleet_effect_api::{EffectContext, EffectReport};
 use fleet_workflow::machine::event::ErrorObject;
+use serde_json::Value;
 
 use super::live::{LiveOutput, OutputReceiver};
 use super::plan::{self, EffectIdentity, Server};
@@ -12,7 +13,7 @@ use super::{EXIT_TIMEOUT, Guards, outcome};
 use crate::effects::Options;
 use crate::guard::protocol::{Ending, Launch};
 use crate::secrets::Mask;
-use crate::tools::{MESSAGE_BYTES_MAX, Received, ServerNeeds};
+use crate::tools::{MESSAGE_BYTES_MAX, ServerNeeds};
 use crate::{mcp, output_text, rpc};
 
 /// A running server. Dropping it kills the process.
@@ -61,17 +62,17 @@ impl ServerProcess {
         report.stderr = stderr.into_log();
     }
 
-    /// Sends the `line` of the request `id`, and returns the response; `null` for a notification, which has no id.
+    /// Sends `message` and returns the response; `null` for a notification.
     ///
     /// # Errors
     /// Why the server cannot respond any more.
-    pub(crate) async fn send(&mut self, line: String, id: Option<u64>, mask: &Mask) -> Result<Received, String> {
-        self.process.guarded.write(line).await;
-        let Some(id) = id else { return Ok(Received::default()) };
+    pub(crate) async fn send(&mut self, message: &Value, mask: &Mask) -> Result<Value, String> {
+        self.process.guarded.write(mcp::line(message)).await;
+        let Some(id) = message["id"].as_u64() else { return Ok(Value::Null) };
         loop {
-            let received = self.receive(mask).await?;
-            if rpc::is_response(&received.message, id) {
-                return Ok(received);
+            let message = self.receive(mask).await?;
+            if rpc::is_response(&message, id) {
+                return Ok(message);
             }
         }
     }
@@ -107,14 +108,14 @@ impl ServerProcess {
     }
 
     /// The next message that is not a request of the server.
-    async fn receive(&mut self, mask: &Mask) -> Result<Received, String> {
+    async fn receive(&mut self, mask: &Mask) -> Result<Value, String> {
         loop {
             while let Some(line) = self.process.next_line() {
                 // Other output, such as a banner, is ignored.
-                let Some(received) = Received::read(&line) else { continue };
-                match (received.message.get("method"), received.message.get("id")) {
+                let Ok(message) = serde_json::from_slice::<Value>(&line) else { continue };
+                match (message.get("method"), message.get("id")) {
                     (Some(method), Some(id)) => self.process.guarded.write(mcp::line(&mcp::serve(method, id))).await,
-                    _ => return Ok(received),
+                    _ => return Ok(message),
                 }
             }
             match &self.process.ending {

@@ -46,7 +46,7 @@ impl Processes {
         let mut report = match (stop, session.result(), ended) {
             (Some(stop @ Stop::Interrupted(_)), _, _) => stop.report(),
             // A response that arrived in time is the result, however the server ended after it.
-            (_, Some(Ok(value)), _) => EffectReport::of(Outcome::of(value)),
+            (_, Some(Ok(value)), _) => EffectReport::of(Outcome::Ok(value)),
             (_, Some(Err(why)), _) => EffectReport::of(Outcome::Err(mcp::failed(server.command, &why))),
             (Some(stop), None, _) => stop.report(),
             (None, None, Ok(ending)) => {

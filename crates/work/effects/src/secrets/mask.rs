@@ -308,8 +308,6 @@ impl Mask {
     /// Removes the secrets from an outcome.
     pub(crate) fn outcome(&self, outcome: &mut Outcome) {
         match outcome {
-            // Without a secret, the result need not even be parsed.
-            Outcome::Ok(_) if self.texts.is_empty() => {}
             Outcome::Ok(value) => self.value(value, IN_KEYS_BYTES_MIN),
             Outcome::Err(error) => {
                 [&mut error.title, &mut error.detail]
@@ -428,7 +426,7 @@ mod tests {
     fn secret_that_a_console_has_wrapped_gets_a_warning() {
         let mask = Mask::of([Value::from("correct horse"), Value::from("1234")].iter());
         for (output, warning) in [("Key : correct ho\r\n      rse", SHOWN_WARNING), ("*** 1\n2\n3\n4\n", "")] {
-            let mut report = EffectReport::of(Outcome::of(Value::Null));
+            let mut report = EffectReport::of(Outcome::Ok(Value::Null));
             report.stdout = output.into();
             mask.warn_of_wrapped(&mut report);
             assert_eq!(report.stderr_tail, warning);
@@ -439,9 +437,9 @@ mod tests {
     #[test]
     fn mask_removes_secrets_from_values_and_bytes() {
         let mask = Mask::of([json!({"user": "bob", "password": "hunter2"}), json!("hunter2-long")].iter());
-        let mut outcome = Outcome::of(json!({"echo": ["x hunter2-long hunter2", "bob"]}));
+        let mut outcome = Outcome::Ok(json!({"echo": ["x hunter2-long hunter2", "bob"]}));
         mask.outcome(&mut outcome);
-        assert_eq!(outcome, Outcome::of(json!({"echo": ["x *** ***", "bob"]})));
+        assert_eq!(outcome, Outcome::Ok(json!({"echo": ["x *** ***", "bob"]})));
         let mut bytes = b"\xffhunter2hunter2.".to_vec();
         mask.bytes(&mut bytes);
         assert_eq!(bytes, b"\xff******.");
@@ -495,7 +493,7 @@ mod tests {
     fn secret_in_an_unknown_code_page_gets_a_warning() {
         let mask = Mask::of([json!("GeheimÖl77"), json!("密码2024")].iter());
         for (output, warning) in [(b"Geheim\xdal77".as_slice(), SHOWN_WARNING), ("于2024 Geheim Öl".as_bytes(), "")] {
-            let mut report = EffectReport::of(Outcome::of(Value::Null));
+            let mut report = EffectReport::of(Outcome::Ok(Value::Null));
             report.stdout = output.to_vec();
             mask.add_notice(&mut report);
             assert_eq!(report.stderr_tail, warning);
@@ -513,7 +511,7 @@ mod tests {
             ("GeheimÖl77", in_code_page_855, ""),
             ("hunter2", in_code_page_855, ""),
         ] {
-            let mut report = EffectReport::of(Outcome::of(Value::Null));
+            let mut report = EffectReport::of(Outcome::Ok(Value::Null));
             report.stdout = output.to_vec();
             Mask::of([json!(secret)].iter()).add_notice(&mut report);
             assert_eq!(report.stderr_tail, warning, "{secret}");
@@ -608,16 +606,16 @@ mod tests {
     #[test]
     fn keys_of_a_result_lose_only_long_secrets() {
         let (one, other) = ("0123456789abcdef", "fedcba9876543210");
-        let mut outcome = Outcome::of(json!({"orders": 1, one: 2, other: 3}));
+        let mut outcome = Outcome::Ok(json!({"orders": 1, one: 2, other: 3}));
         Mask::of([json!("orders"), json!(one), json!(other)].iter()).outcome(&mut outcome);
-        assert_eq!(outcome, Outcome::of(json!({"orders": 1, "***": 2, "****": 3})));
+        assert_eq!(outcome, Outcome::Ok(json!({"orders": 1, "***": 2, "****": 3})));
     }
 
     #[test]
     fn notice_follows_only_a_replacement_and_fits_the_tail() {
         let mask = Mask::of([json!("hunter2")].iter());
         let stderr_tail = "é".repeat(LOG_TAIL_BYTES_MAX / 2);
-        let mut report = EffectReport { stderr: b"x".to_vec(), stderr_tail, ..EffectReport::of(Outcome::of(json!(1))) };
+        let mut report = EffectReport { stderr: b"x".to_vec(), stderr_tail, ..EffectReport::of(Outcome::Ok(json!(1))) };
         mask.text(&mut "other".to_owned());
         mask.add_notice(&mut report);
         assert_eq!(report.stderr, b"x");
@@ -630,10 +628,10 @@ mod tests {
     #[test]
     fn mask_finds_secrets_that_were_sent_as_json() {
         let secret = json!({"password": "a\"b\nc", "pin": 123_456});
-        let mut outcome = Outcome::of(json!({"text": secret.to_string(), "parsed": secret, "other": 1_234_567}));
+        let mut outcome = Outcome::Ok(json!({"text": secret.to_string(), "parsed": secret, "other": 1_234_567}));
         Mask::of([secret].iter()).outcome(&mut outcome);
         let text = r#"{"password":"***","pin":***}"#;
         let parsed = json!({"password": "***", "pin": "***"});
-        assert_eq!(outcome, Outcome::of(json!({"text": text, "parsed": parsed, "other": 1_234_567})));
+        assert_eq!(outcome, Outcome::Ok(json!({"text": text, "parsed": parsed, "other": 1_234_567})));
     }
 }

@@ -8,7 +8,7 @@ use fleet_workflow::machine::effect::tool::ToolRequest;
 use fleet_workflow::machine::event::ErrorObject;
 use serde_json::{Value, json};
 
-use super::{Received, ServerNeeds, message};
+use super::ServerNeeds;
 use crate::effects::Options;
 use crate::files::LocalFiles;
 use crate::http::HttpClient;
@@ -113,7 +113,7 @@ impl Connection {
         context: &EffectContext,
         request: &ToolRequest,
         mask: &Mask,
-    ) -> Result<Received, Failure> {
+    ) -> Result<Value, Failure> {
         match (&mut self.channel, &request.transport) {
             (Channel::Process(process), _) => process.begin_call(context, mask),
             // A secret in a header may have changed.
@@ -127,18 +127,13 @@ impl Connection {
         }
         let is_sessionless = self.generation == Some(Generation::Sessionless);
         let mut message = if is_sessionless { mcp::sessionless_call(&call) } else { mcp::call(&call) };
+        message["params"]["arguments"] = request.arguments.expose().clone();
         if request.transport.is_none() {
             message["params"]["_meta"][OMITS_TEXT] = true.into();
         }
         message["id"] = self.next_id.into();
         self.next_id += 1;
-
-        let arguments = request.arguments.expose();
-        if let Channel::Process(process) = &mut self.channel {
-            return exchange(process, message::call_line(&message, arguments), &message, mask).await;
-        }
-        message["params"]["arguments"] = arguments.clone();
-        self.send(&key, &message, is_sessionless, mask).await.map(Received::from)
+        self.send(&key, &message, is_sessionless, mask).await
     }
 
     async fn handshake(
@@ -168,7 +163,10 @@ impl Connection {
     /// Sends `message` and returns the response; `null` for a notification.
     async fn send(&mut self, key: &str, message: &Value, is_sessionless: bool, mask: &Mask) -> Result<Value, Failure> {
         match &mut self.channel {
-            Channel::Process(process) => Ok(exchange(process, mcp::line(message), message, mask).await?.message),
+            Channel::Process(process) => {
+                let sent = process.send(message, mask).await;
+                sent.map_err(|why| if process.has_lost_lease() { Failure::LeaseEnded } else { Failure::Gone(why) })
+            }
             Channel::Remote(remote) => match remote.send(key, message, is_sessionless, mask).await {
                 Ok(Some(response)) => Ok(response),
                 Ok(None) => Err(Failure::Unknown),
@@ -210,17 +208,6 @@ impl Connection {
             }
         }
     }
-}
-
-/// Sends the `line` for `message` to `process`, and returns the response.
-async fn exchange(
-    process: &mut ServerProcess,
-    line: String,
-    message: &Value,
-    mask: &Mask,
-) -> Result<Received, Failure> {
-    let sent = process.send(line, message["id"].as_u64(), mask).await;
-    sent.map_err(|why| if process.has_lost_lease() { Failure::LeaseEnded } else { Failure::Gone(why) })
 }
 
 /// The call as `call: mcp` would send it, but without the arguments, which may be too large to copy. Its transport is not used.

@@ -9,10 +9,9 @@ use fleet_core::text::cut;
 use fleet_effect_api::EffectReport;
 use fleet_tool_api::protocol::{ERROR, FILE_URI, HAS_STATE};
 use fleet_workflow::machine::effect::tool::ToolRequest;
-use fleet_workflow::machine::event::{ErrorObject, JobFile, Json, Outcome, ToolSession};
+use fleet_workflow::machine::event::{ErrorObject, JobFile, Outcome, ToolSession};
 use serde_json::{Value, json};
 
-use super::Received;
 use crate::secrets::Mask;
 use crate::{mcp, rpc};
 
@@ -36,8 +35,7 @@ const ERRORS: [(&str, &str); 6] = [
 ];
 
 /// The report of `request`, to which the server of `session` sent `response`. `mask` removes secrets from text files.
-pub(super) fn report(request: &ToolRequest, session: &str, response: Received, mask: &Mask) -> EffectReport {
-    let Received { message: mut response, structured } = response;
+pub(super) fn report(request: &ToolRequest, session: &str, mut response: Value, mask: &Mask) -> EffectReport {
     let name = format!("{}.{}", request.server, request.tool);
     // Without a copy, because files make it large.
     let result = response.get_mut("result").map(Value::take);
@@ -45,7 +43,7 @@ pub(super) fn report(request: &ToolRequest, session: &str, response: Received, m
         Ok(mut result) => {
             let has_state = result["_meta"][HAS_STATE] != false;
             match take_files(request, &mut result, mask) {
-                Ok(files) => (outcome(&name, result, structured), files, has_state),
+                Ok(files) => (outcome(&name, result), files, has_state),
                 Err(why) => (Outcome::Err(mcp::failed(&name, &why)), Vec::new(), has_state),
             }
         }
@@ -57,7 +55,7 @@ pub(super) fn report(request: &ToolRequest, session: &str, response: Received, m
     EffectReport { session, files, ..EffectReport::of(outcome) }
 }
 
-fn outcome(name: &str, mut result: Value, structured: Option<Json>) -> Outcome {
+fn outcome(name: &str, mut result: Value) -> Outcome {
     if result["resultType"] == "input_required" {
         return Outcome::Err(mcp::failed(name, "the server requires input, which workflows cannot provide"));
     }
@@ -70,11 +68,10 @@ fn outcome(name: &str, mut result: Value, structured: Option<Json>) -> Outcome {
         let status = error["status"].as_u64().and_then(|status| u16::try_from(status).ok()).unwrap_or(500);
         return Outcome::Err(ErrorObject::standard(kind, status, title, format!("{name}: {text}")));
     }
-
-    let parsed = result.get_mut("structuredContent").map(Value::take).filter(|value| !value.is_null());
-    Outcome::Ok(
-        structured.unwrap_or_else(|| parsed.unwrap_or_else(|| json!({"text": text, "content": content})).into()),
-    )
+    match result.get_mut("structuredContent") {
+        Some(value) if !value.is_null() => Outcome::Ok(value.take()),
+        _ => Outcome::Ok(json!({"text": text, "content": content})),
+    }
 }
 
 /// Replaces images, sounds and binary resources in `result` with their descriptions, and returns them as files.
@@ -155,7 +152,7 @@ mod tests {
             is_stateless: false,
             files: FileRules { is_replicated: true, keep_ms: None },
         };
-        report(&request, "s", json!({"id": 1, "result": result}).into(), &Mask::of([json!("hunter2")].iter()))
+        report(&request, "s", json!({"id": 1, "result": result}), &Mask::of([json!("hunter2")].iter()))
     }
 
     #[test]
@@ -166,7 +163,7 @@ mod tests {
         let output = json!({"text": "done", "content": [{"type": "text", "text": "done"}, described]});
         assert_eq!(
             (report.outcome, report.session),
-            (Ok(Outcome::of(output)), Some(ToolSession::Open("s".to_owned())))
+            (Ok(Outcome::Ok(output)), Some(ToolSession::Open("s".to_owned())))
         );
         let [(file, bytes)] = report.files.as_slice() else { panic!("{:?}", report.files) };
         assert_eq!((bytes.as_slice(), &file.sha256[..8], file.replicated), (b"abc".as_slice(), "ba7816bf", true));

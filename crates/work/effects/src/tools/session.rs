@@ -20,7 +20,7 @@ use crate::secrets::Mask;
 /// A call for a session.
 pub(super) struct Call {
     pub(super) context: EffectContext,
-    pub(super) request: Arc<ToolRequest>,
+    pub(super) request: ToolRequest,
     pub(super) mask: Mask,
 }
 
@@ -183,7 +183,7 @@ impl Task {
         let (mut report, end) = match while_allowed(context.clone(), context.deadline, exchange).await {
             Ok(Ok(Ok(response))) => {
                 // Decoding and hashing large files would block this runtime.
-                let (request, id, mask) = (Arc::clone(request), self.id.clone(), self.mask.clone());
+                let (request, id, mask) = (request.clone(), self.id.clone(), self.mask.clone());
                 let report = tokio::task::spawn_blocking(move || result::report(&request, &id, response, &mask)).await;
                 let report = report.unwrap_or_else(|error| broken(mcp::failed(&name, &error.to_string())));
                 let is_lost = matches!(&report.outcome, Ok(Outcome::Err(error)) if error.is_lost());

@@ -46,7 +46,7 @@ pub(crate) async fn run(options: Options, effect: &Effect) -> EffectReport {
 
 pub(crate) async fn ok(effect: &Effect) -> Value {
     match run(options(&["127.0.0.1", "localhost"]), effect).await.outcome {
-        Ok(Outcome::Ok(value)) => value.into_value(),
+        Ok(Outcome::Ok(value)) => value,
         other => panic!("{other:?}"),
     }
 }

@@ -25,7 +25,6 @@ pub(crate) const CASES: &[Case] = &[
     ("program_with_too_long_an_argument_does_not_start", || {
         block_on(program_with_too_long_an_argument_does_not_start())
     }),
-    ("short_command_starts_without_the_launch_step", || block_on(short_command_starts_without_the_launch_step())),
     ("large_input_does_not_block", || block_on(large_input_does_not_block())),
     ("scripts_run_in_their_interpreters", || block_on(scripts_run_in_their_interpreters())),
     ("too_much_output_fails_the_task", || block_on(too_much_output_fails_the_task())),
@@ -49,16 +48,6 @@ async fn run_with_key(fixture: &Fixture, mut request: ProcessRequest) -> EffectR
     let place = SecretPlace { pointer: "/Process/environment/0/1".to_owned(), at: 0, keys: vec!["key".to_owned()] };
     let sealed = SecretEffect { effect: Effect::Process(request), secrets: vec![place], connection: None };
     fixture.effects.run(fixture.context.clone(), &Effect::Secret(Box::new(sealed))).await
-}
-
-/// The second command reuses the guard of the first. The third is too long for a copy of it.
-async fn short_command_starts_without_the_launch_step() {
-    let fixture = Fixture::new();
-    for (bytes, exit_code) in [(0, 0), (0, 0), (40_000, 99)] {
-        let environment = vec![(crate::REFUSES_LAUNCH_STEP.to_owned(), "x".repeat(bytes))].into();
-        let report = fixture.run(ProcessRequest { environment, ..shell("true", ProcessReturn::Code) }).await;
-        assert_eq!(ok(report), json!(exit_code), "{bytes} bytes");
-    }
 }
 
 /// `iconv` writes the bytes.

@@ -141,7 +141,7 @@ pub(crate) fn shell(command: &str, returns: ProcessReturn) -> ProcessRequest {
 
 pub(crate) fn ok(report: EffectReport) -> Value {
     match report.outcome {
-        Ok(Outcome::Ok(value)) => value.into_value(),
+        Ok(Outcome::Ok(value)) => value,
         other => panic!("{other:?}"),
     }
 }

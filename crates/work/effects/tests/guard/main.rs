@@ -20,13 +20,7 @@ use std::process::ExitCode;
 use fixture::Case;
 use selection::Selection;
 
-/// The launch step fails for a child with this variable, so that a test can tell whether its guard has needed that step.
-const REFUSES_LAUNCH_STEP: &str = "REFUSES_LAUNCH_STEP";
-
 fn main() -> ExitCode {
-    if std::env::var_os(format!("FLEET_LAUNCH_{REFUSES_LAUNCH_STEP}")).is_some() {
-        return ExitCode::from(99);
-    }
     if let Some(code) = fleet_effects::guard::main(std::env::args_os()) {
         return code;
     }

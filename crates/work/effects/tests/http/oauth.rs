@@ -85,7 +85,7 @@ async fn each_refresh_token_is_used_once() {
         let effects = effects(options(&["127.0.0.1"]));
         let run = || effects.run(context().1, &call);
         for report in join_all((0..8).map(|_| run())).await.into_iter().chain([run().await]) {
-            assert_eq!(report.outcome, Ok(Outcome::of(json!("welcome"))));
+            assert_eq!(report.outcome, Ok(Outcome::Ok(json!("welcome"))));
         }
         let issued = issued.lock().expect("no request panicked");
         assert_eq!((issued.refresh, issued.reuses), (refreshes, 0), "{life} s");

@@ -74,7 +74,7 @@ impl Provider {
         let authentication = Some(Authentication::Token(Box::new(token)));
         let call = Effect::Http(HttpRequest { authentication, ..request("GET", uri) });
         match self.robot.run(context().1, &call).await.outcome {
-            Ok(Outcome::Ok(response)) => Ok(response.into_value()),
+            Ok(Outcome::Ok(response)) => Ok(response),
             Ok(Outcome::Err(error)) => Err(error.detail.unwrap_or_default()),
             Err(interruption) => panic!("{interruption:?}"),
         }

@@ -22,7 +22,7 @@ async fn transfer(
     options.reserved.secrets = Some(folder.join("secrets"));
     let files = HttpFiles { send: send.map(str::to_owned), save: save.map(str::to_owned) };
     match effects(options).run(context().1, &Effect::Http(HttpRequest { files, ..request })).await.outcome {
-        Ok(Outcome::Ok(value)) => Ok(value.into_value()),
+        Ok(Outcome::Ok(value)) => Ok(value),
         Ok(Outcome::Err(error)) => Err(error),
         Err(interruption) => panic!("{interruption:?}"),
     }

@@ -156,5 +156,5 @@ pub(super) fn keep(Keep { path, content, name }: Keep) -> Result<Reply, Failure>
     }
     let media_type = media_type(Path::new(&name)).to_owned();
     let value = json!({"name": name, "size": bytes.len(), "mediaType": media_type});
-    Ok(Reply { value: value.into(), files: vec![File { name, media_type, bytes }] })
+    Ok(Reply { value, files: vec![File { name, media_type, bytes }] })
 }

@@ -1,19 +1,19 @@
 //! The tools `readCsv` and `writeCsv`.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use fleet_tables::csv::Csv;
 use fleet_tables::text::{self, Encoding};
-use fleet_tables::{BYTES_MAX, Error, Options, Setting, Table};
+use fleet_tables::{BYTES_MAX, Error, Options, Setting};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::appending;
 use super::disk::{self, refuse};
 use super::table::{self, Column, DateOrder, Decimal, DoubtfulRows, Record, explain};
 use super::turn::Turn;
-use super::{appending, page};
-use crate::{Failure, Json};
+use crate::Failure;
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -75,7 +75,8 @@ pub(super) struct WriteCsv {
     formulas: bool,
 }
 
-pub(super) fn read(arguments: ReadCsv) -> Result<Json, Failure> {
+pub(super) fn read(arguments: ReadCsv) -> Result<Value, Failure> {
+    let path = arguments.path;
     let options = Options {
         header: arguments.header,
         first_row: arguments.first_row,
@@ -86,21 +87,16 @@ pub(super) fn read(arguments: ReadCsv) -> Result<Json, Failure> {
         decimal: arguments.decimal.map(Into::into),
         date_order: arguments.date_order.map(Into::into),
         doubtful: arguments.doubtful_rows.into(),
+        fill_merged: true,
+        leading_zeros: true,
         ..Options::default()
     };
-    let table = read_table(&arguments.path, options)?;
-
-    let further = json!({"separator": table.separator, "encoding": table.encoding});
-    page(&table, arguments.offset, arguments.limit, &json!(""), &further)
-}
-
-/// The table in the file at `path`, as `readCsv` reads it.
-///
-/// # Errors
-/// If the file cannot be read, or if `options` do not settle what it leaves open.
-pub fn read_table(path: &Path, options: Options) -> Result<Table, Failure> {
-    let options = Options { fill_merged: true, leading_zeros: true, ..options };
-    fleet_tables::read(&disk::read(path, BYTES_MAX)?, &options).map_err(|error| refuse("read", path, explain(&error)))
+    let table = fleet_tables::read(&disk::read(&path, BYTES_MAX)?, &options);
+    let table = table.map_err(|error| refuse("read", &path, explain(&error)))?;
+    let (separator, encoding) = (json!(table.separator), json!(table.encoding));
+    let mut result = table::page(table, arguments.offset, arguments.limit, &json!(""))?;
+    (result["separator"], result["encoding"]) = (separator, encoding);
+    Ok(result)
 }
 
 pub(super) fn write(arguments: WriteCsv) -> Result<Value, Failure> {

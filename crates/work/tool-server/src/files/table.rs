@@ -3,12 +3,15 @@
 use std::collections::HashSet;
 
 use fleet_tables::notation::date;
-use fleet_tables::{Aside, Doubtful, Error, Setting};
+use fleet_tables::{Aside, Doubtful, Error, Row, Setting, Table};
 use schemars::JsonSchema;
-use serde::{Deserialize, Deserializer, de};
+use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-pub use fleet_tables::{CELLS_MAX, Options, cell_text, unique_names};
+pub use fleet_tables::{CELLS_MAX, cell_text, unique_names};
+
+use super::{CONTENT_BYTES_MAX, exceeds};
+use crate::Failure;
 
 /// How many of the rows that are no records a result lists.
 const SET_ASIDE_MAX: usize = 1000;
@@ -111,8 +114,8 @@ impl From<DateOrder> for date::DateOrder {
 }
 
 /// A row that a workflow writes.
-#[derive(Clone, Debug, PartialEq, Eq, JsonSchema)]
-#[schemars(untagged)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(untagged, expecting = "a row must be an object or an array")]
 pub enum Record {
     /// Values by the names of their columns.
     Object(Map<String, Value>),
@@ -120,15 +123,40 @@ pub enum Record {
     Array(Vec<Value>),
 }
 
-/// The derived implementation would copy each row twice, to try one variant after the other.
-impl<'de> Deserialize<'de> for Record {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        match Value::deserialize(deserializer)? {
-            Value::Object(members) => Ok(Self::Object(members)),
-            Value::Array(cells) => Ok(Self::Array(cells)),
-            _ => Err(de::Error::custom("a row must be an object or an array")),
+/// A part of the table as the result of a tool. `blank` fills short rows.
+///
+/// # Errors
+/// If the part exceeds the limit of a result.
+pub fn page(table: Table, offset: usize, limit: Option<usize>, blank: &Value) -> Result<Value, Failure> {
+    let total = table.rows.len();
+    let others = set_aside(&table.set_aside);
+    let mut size = json!(table.columns).to_string().len() + others.to_string().len();
+    let (mut rows, mut numbers) = (Vec::new(), Vec::new());
+    for Row { number, cells } in table.rows.into_iter().skip(offset).take(limit.unwrap_or(usize::MAX)) {
+        let row = match &table.columns {
+            Some(names) => {
+                names.iter().cloned().zip(cells.into_iter().chain(std::iter::repeat(blank.clone()))).collect()
+            }
+            None => Value::Array(cells),
+        };
+        size += format!("{row},{number},").len();
+        if size > CONTENT_BYTES_MAX {
+            let fitting = rows.len();
+            return Err(exceeds(
+                CONTENT_BYTES_MAX,
+                &format!("read the {total} rows in parts with `offset` and a `limit` below {fitting}"),
+            ));
         }
+        rows.push(row);
+        numbers.push(number);
     }
+    let count = rows.len();
+    let mut result =
+        json!({"columns": table.columns, "rows": [], "rowNumbers": numbers, "count": count, "total": total});
+    // The macro would copy them.
+    result["rows"] = Value::Array(rows);
+    result["setAside"] = others;
+    Ok(result)
 }
 
 /// The first of the `rows` that are no records, as the member `setAside` of a result.

@@ -83,11 +83,11 @@ fn decide_now(question: &ApprovalQuestion) -> Result<Outcome, Error> {
             detail,
         )));
     }
-    let Some(form) = form else { return Ok(Outcome::of(Value::Null)) };
+    let Some(form) = form else { return Ok(Outcome::Ok(Value::Null)) };
     loop {
         let data = read_form(form)?;
         match check_response(form, &data) {
-            Ok(()) => return Ok(Outcome::of(data)),
+            Ok(()) => return Ok(Outcome::Ok(data)),
             Err(why) if fields(form).is_empty() => {
                 return Err(invalid(format!("the form cannot be filled here: {why}")));
             }

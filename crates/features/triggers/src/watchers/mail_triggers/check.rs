@@ -86,9 +86,8 @@ impl From<Error> for Problem {
 /// Reads the outcome of a call, which is `None` if it was interrupted. With an error in `called`, no login was tried.
 fn read_result(called: Result<Option<Outcome>, ErrorObject>) -> Result<Polled, Problem> {
     match called {
-        Ok(Some(Outcome::Ok(result))) => {
-            result.read().map_err(|error| format!("the result of `email.poll` is invalid: {error}").into())
-        }
+        Ok(Some(Outcome::Ok(result))) => serde_json::from_value(result)
+            .map_err(|error| format!("the result of `email.poll` is invalid: {error}").into()),
         Ok(Some(Outcome::Err(error))) => {
             Err(Problem { is_refused_login: error.status == REFUSED, text: error.detail.unwrap_or_default() })
         }

@@ -80,7 +80,7 @@ fn times_are_added_and_compared() {
 /// Runs one node on a robot in Sydney, whose clocks went forward on 1 October 2023 and back on 7 April 2024.
 fn in_sydney(node_type: &str, config: &Value, port: &str) -> Run {
     let zone = json!({"offsets": [[0, 36_000], [1_696_089_600, 39_600], [1_712_419_200, 36_000]]});
-    let script = |effect: &Effect| matches!(effect, Effect::Tool(_)).then(|| Outcome::of(zone.clone()));
+    let script = |effect: &Effect| matches!(effect, Effect::Tool(_)).then(|| Outcome::Ok(zone.clone()));
     driver::run_with(&single(node_type, config, &[port]), &json!({}), &[], script)
 }
 

@@ -75,7 +75,7 @@ impl<'a> Packer<'a> {
             Val::Obj(object) => {
                 self.tagged(OBJECT, object.members.len() as u64);
                 self.number(u64::from(object.depth));
-                for (key, value) in object.members.iter() {
+                for (key, value) in &object.members {
                     self.key(key);
                     self.value(value);
                 }

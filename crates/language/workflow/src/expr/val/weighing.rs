@@ -75,7 +75,7 @@ fn is_copy(constant: &Val, value: &Val) -> bool {
                 && left.items.iter().zip(&right.items).all(|(left, right)| is_copy(left, right))
         }
         (Val::Obj(left), Val::Obj(right)) => {
-            let mut pairs = left.members.iter().zip(right.members.iter());
+            let mut pairs = left.members.iter().zip(&right.members);
             left.members.len() == right.members.len()
                 && pairs.all(|(left, right)| left.0 == right.0 && is_copy(left.1, right.1))
         }

@@ -44,7 +44,7 @@ pub(super) fn decide(step: &mut KeptStep, choices: &Choices, ended_ms: u64) {
     let Some(choice) = choices.get(&subject.id(&step.request.task)).or_else(for_all) else { return };
     step.choice = Some(*choice);
     if subject == Subject::Unknown && *choice == Choice::Keep {
-        let events = vec![Event::effect_ended(step.request.path.clone(), ended_ms, Outcome::of(Value::Null))];
+        let events = vec![Event::effect_ended(step.request.path.clone(), ended_ms, Outcome::Ok(Value::Null))];
         step.fate = Fate::Ended { events, matters: true, session: None };
     }
 }

@@ -673,7 +673,7 @@ impl History {
                     version: version.to_owned(),
                     has_cleanup: false,
                 },
-                Event::ChildEnded { path, at_ms, job, outcome: Outcome::of(output.clone()), is_late: false },
+                Event::ChildEnded { path, at_ms, job, outcome: Outcome::Ok(output.clone()), is_late: false },
             ];
 
             let fate = Fate::Ended { events, matters: true, session: None };

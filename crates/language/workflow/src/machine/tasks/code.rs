@@ -232,7 +232,7 @@ impl Machine {
         conversation.past.seen = conversation.given.take().unwrap_or(conversation.past.seen);
         let goes_on = match outcome {
             Outcome::Err(error) => Err(self.code_failed(id, error)),
-            Outcome::Ok(turn) => match turn.read::<Option<Turn>>() {
+            Outcome::Ok(turn) => match Option::<Turn>::deserialize(turn) {
                 Ok(Some(Turn::Output { output })) => return self.end_code(id, &output),
                 Ok(Some(Turn::Successor { input, unread })) => {
                     self.state.succession = self.conversation(id).map(|found| found.read_events(&unread));

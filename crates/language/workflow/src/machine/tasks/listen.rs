@@ -289,7 +289,7 @@ impl Machine {
         let next = self.state.next_activation;
         self.state.consumed.entry(position).or_insert(next);
         self.note_receiver(id, position);
-        self.warn_of_rounded_value(id, &event);
+        self.warn_of_rounded_value(id, &json);
         self.check_event_order(id, position);
         if is_task_event(&json) {
             self.report(id, |report| report.lossy_source = Some(LossySource::TaskEvents));

@@ -18,7 +18,7 @@ fn path(step: &str) -> EffectPath {
 }
 
 fn end_turn(machine: &mut Machine, number: u32, turn: Value) {
-    machine.apply(&Event::effect_ended(EffectPath(format!("/do/0/t/~turn-{number}")), START_MS, Outcome::of(turn)));
+    machine.apply(&Event::effect_ended(EffectPath(format!("/do/0/t/~turn-{number}")), START_MS, Outcome::Ok(turn)));
 }
 
 fn asking(requests: &[Value]) -> Machine {

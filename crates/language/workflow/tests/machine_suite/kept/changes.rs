@@ -25,14 +25,14 @@ impl Ended {
                     has_cleanup: false,
                 },
                 Command::AwaitChild { path, job } => {
-                    Event::ChildEnded { path, at_ms: START_MS, job, outcome: Outcome::of(json!({})), is_late: false }
+                    Event::ChildEnded { path, at_ms: START_MS, job, outcome: Outcome::Ok(json!({})), is_late: false }
                 }
                 Command::Start { path, .. } => {
                     calls += 1;
                     Event::effect_ended(
                         path,
                         START_MS,
-                        if calls > failing { status(500) } else { Outcome::of(json!(1)) },
+                        if calls > failing { status(500) } else { Outcome::Ok(json!(1)) },
                     )
                 }
                 other => panic!("{other:?} is not expected"),
@@ -61,7 +61,7 @@ impl Ended {
                 Effect::Http(request) => json!(request)["body"].clone(),
                 other => panic!("{other:?} is not expected"),
             });
-            next.apply(&Event::effect_ended(path, START_MS + DAY_MS, Outcome::of(json!(1))));
+            next.apply(&Event::effect_ended(path, START_MS + DAY_MS, Outcome::Ok(json!(1))));
         }
         assert!(matches!(next.ended(), Some(Command::Complete { .. })), "{:?}", next.ended());
         Ok(sent)

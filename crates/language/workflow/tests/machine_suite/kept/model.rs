@@ -87,7 +87,7 @@ impl World {
             }
         }
         match machine.ended()? {
-            Command::Complete { output } => Some(Outcome::of(output.clone())),
+            Command::Complete { output } => Some(Outcome::Ok(output.clone())),
             _ => machine.error().cloned().map(Outcome::Err),
         }
     }
@@ -160,7 +160,7 @@ impl World {
     fn finish(&mut self, label: String, key: String) -> Outcome {
         self.receive(label.clone(), key);
         self.finished.insert(label.clone());
-        Outcome::of(json!({ "done": label }))
+        Outcome::Ok(json!({ "done": label }))
     }
 
     /// Creates the job `id`, which continues `ended`. Returns the open questions instead, if there are any.

@@ -152,7 +152,7 @@ impl Job {
                 let outcome =
                     match outside(Sent { effect: &Effect::Log("child".to_owned()), path: &path.0, key: job.clone() }) {
                         Reply::Err(error) => Outcome::Err(error),
-                        _ => Outcome::of(Value::Null),
+                        _ => Outcome::Ok(Value::Null),
                     };
                 self.add(Event::ChildEnded { path, at_ms: self.now_ms, job, outcome, is_late: false });
             }
@@ -169,7 +169,7 @@ impl Job {
 
     fn take(&mut self, path: EffectPath, reply: Reply) {
         let (outcome, own_session) = match reply {
-            Reply::Ok(value) => (Outcome::of(value), None),
+            Reply::Ok(value) => (Outcome::Ok(value), None),
             Reply::Err(mut error) => {
                 error.may_have_effect |= self.taken_over.contains(&path) && is_early_refusal(&error);
                 (Outcome::Err(error), None)

@@ -534,7 +534,7 @@ impl Driver {
                     // An overdue function that has returned has had its effect, so its result counts.
                     let open = self.steps.remove(&name).or_else(|| self.overdue.remove(&name));
                     let open = open.ok_or_else(|| broken(format!("step `{name}` was not running")))?;
-                    let mut outcome = end.map_or_else(|error| Outcome::Err(error.raised()), Outcome::of);
+                    let mut outcome = end.map_or_else(|error| Outcome::Err(error.raised()), Outcome::Ok);
                     // Other secrets are not masked in a result, because that would change data that equals a part of them.
                     Mask::of(confidential_parts(&open.secrets, &read).iter())
                         .reporting_to(&open.mask)

@@ -2,29 +2,40 @@
 //! it resumes.
 
 use std::io;
+use std::os::fd::OwnedFd;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use fleet_core::BootInstant;
+use rustix::io::Errno;
 use rustix::time::{
     Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create, timerfd_settime,
 };
+use tokio::sync::Notify;
 
-use super::pipe;
-
-/// Fires when the lease clock reaches a given time. It uses a timer of the kernel, because those of the runtime stop while the
-/// machine is suspended.
+/// Fires when the lease clock reaches a given time. A separate thread waits for the kernel's timer, because the
+/// runtime's timers stop while the machine is suspended.
 #[derive(Debug)]
 pub(crate) struct Alarm {
-    /// It is read like a pipe, so it needs no thread, which would keep its guard from copying itself.
-    timer: pipe::Receiver,
+    shared: Arc<AlarmTimer>,
+}
+
+#[derive(Debug)]
+struct AlarmTimer {
+    timer: OwnedFd,
+    bell: Notify,
+    dropped: AtomicBool,
 }
 
 impl Alarm {
     /// An alarm that fires at `due`.
     pub(crate) fn at(due: BootInstant) -> io::Result<Self> {
-        let timer = timerfd_create(TimerfdClockId::Boottime, TimerfdFlags::CLOEXEC | TimerfdFlags::NONBLOCK)?;
-        let alarm = Self { timer: pipe::Receiver::from_owned_fd_unchecked(timer)? };
+        let timer = timerfd_create(TimerfdClockId::Boottime, TimerfdFlags::CLOEXEC)?;
+        let shared = Arc::new(AlarmTimer { timer, bell: Notify::new(), dropped: AtomicBool::new(false) });
+        let alarm = Self { shared: shared.clone() };
         alarm.set(due)?;
+        std::thread::Builder::new().name("alarm".to_owned()).stack_size(64 * 1024).spawn(move || shared.wait())?;
         Ok(alarm)
     }
 
@@ -35,19 +46,34 @@ impl Alarm {
         let value =
             Timespec { tv_sec: i64::try_from(due.as_secs()).unwrap_or(i64::MAX), tv_nsec: due.subsec_nanos().into() };
         let once = Itimerspec { it_interval: Timespec::default(), it_value: value };
-        timerfd_settime(&self.timer, TimerfdTimerFlags::ABSTIME, &once)?;
+        timerfd_settime(&self.shared.timer, TimerfdTimerFlags::ABSTIME, &once)?;
         Ok(())
     }
 
     /// Completes when the alarm has fired since the previous completion.
     pub(crate) async fn fired(&self) {
-        // After an error too, the caller checks the clock itself.
-        while self.timer.readable().await.is_ok() {
-            match self.timer.try_read(&mut [0; 8]) {
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-                _ => return,
+        self.shared.bell.notified().await;
+    }
+}
+
+impl AlarmTimer {
+    fn wait(&self) {
+        while !self.dropped.load(Ordering::Acquire) {
+            match rustix::io::read(&self.timer, &mut [0_u8; 8]) {
+                Ok(_) => self.bell.notify_one(),
+                Err(Errno::INTR | Errno::CANCELED) => {}
+                // If the timer cannot be read, the caller must check the clock itself.
+                Err(_) => return self.bell.notify_one(),
             }
         }
+    }
+}
+
+impl Drop for Alarm {
+    fn drop(&mut self) {
+        self.shared.dropped.store(true, Ordering::Release);
+        // Wakes the thread, which then exits.
+        let _ = self.set(BootInstant::default());
     }
 }
 

@@ -10,7 +10,7 @@ use std::io;
 use std::os::fd::OwnedFd;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::Duration;
 
 use fleet_workflow::machine::event::ProcessWarning;
@@ -62,7 +62,6 @@ impl Tree {
         let output = || if captures { Stdio::piped() } else { Stdio::null() };
         let (groups, is_limited) = (cgroups.join_files(), limits != Limits::default());
         let setup = launch::Setup {
-            parent: getpid().as_raw_pid(),
             user: user.cloned(),
             groups,
             is_limited,
@@ -70,15 +69,13 @@ impl Tree {
             work_dir: work_dir.filter(|_| user.is_some()).map(Path::to_owned),
             confinement: confinement.cloned(),
         };
-        let connect = |command: &mut Command| {
-            command.stdin(Stdio::piped()).stdout(output()).stderr(output()).process_group(0);
-            if let Some(work_dir) = work_dir.filter(|_| user.is_none()) {
-                command.current_dir(work_dir);
-            }
-        };
-
+        let mut command = launch::command(program, environment, &setup)?;
+        command.args(arguments).stdin(Stdio::piped()).stdout(output()).stderr(output()).process_group(0);
+        if let Some(work_dir) = work_dir.filter(|_| user.is_none()) {
+            command.current_dir(work_dir);
+        }
         let earlier_kills = kills_for_memory();
-        let mut child = launch::spawn(program, arguments, environment, &setup, connect)?;
+        let mut child = command.spawn()?;
         let streams = Streams {
             stdin: child.stdin.take().map(OwnedFd::from).map(pipe::Sender::from_owned_fd).transpose()?,
             stdout: child.stdout.take().map(OwnedFd::from).map(pipe::Receiver::from_owned_fd).transpose()?,
