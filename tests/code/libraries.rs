@@ -114,7 +114,7 @@ print(server.server_port, flush=True)
 server.serve_forever()";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: installs libraries; slow: installs libraries; needs Python 3.11 and Node.js 26"]
+#[ignore = "slow: installs libraries; needs Python 3.11 and Node.js 26"]
 async fn installer_trusts_the_authority_in_the_variable_of_its_node() {
     let mut fleet = CodeFleet::start("authority", Language::TypeScript, 1).await;
     let folder = fleet.cluster.root().join("library");
